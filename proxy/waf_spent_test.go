@@ -125,3 +125,18 @@ func TestARuleAboutTheHeadStillJudgesASpentTenant(t *testing.T) {
 	c.upload("/five", strings.NewReader(note), 429)
 	c.upload("/five", strings.NewReader(note), 403, "X-Note: bad")
 }
+
+func TestARuleAboutTheBodyHidesNoAttackInTheHeadOfASpentTenant(t *testing.T) {
+	for mode, status := range map[string]int{"block": 403, "detect": 429} {
+		c := withOwnRule(t, mode, `SecRule &ARGS_POST "@eq 0" "id:10001,phase:2,deny"`)
+		c.upload("/five", strings.NewReader(paddedNote("good day", 0)), 200)
+		for _, padding := range []int{0, cheapBody} {
+			c.upload("/five", strings.NewReader(paddedNote("good day", padding)), status, "X-Note: ${jndi:ldap://a/b}")
+		}
+		for _, line := range c.lines() {
+			if line["status"] != 200.0 {
+				hasText(t, string(must.JSON(line)), "944150") // the rule for Log4Shell
+			}
+		}
+	}
+}

@@ -262,7 +262,8 @@ func (a *asyncInspection) End(x Exchange) PendingVerdict {
 		if !a.isRPC {
 			a.drop() // only the head is inspected
 		}
-		if !a.policy.blocks && a.policy.detectsInHead(x) {
+		if !a.policy.blocks {
+			a.policy = a.policy.forUnread(x)
 			a.start()
 		}
 	}

@@ -52,10 +52,25 @@ func (p *RequestPolicy) rejects(v *crs.Verdict) bool {
 	return v.Refused && p.blocks
 }
 
-// detectsInHead reports whether detect mode inspects the head of a request that has ended with its body unread. Rules
-// that need the body would misjudge it, which is only worth the risk if a service may have got the request.
-func (p *RequestPolicy) detectsInHead(x Exchange) bool {
-	return !p.ruleSet.NeedsBody() || x.AccessRecord().Attempts > 0
+// withoutBodyRules returns the policy for a request whose body is not read.
+func (p *RequestPolicy) withoutBodyRules() *RequestPolicy {
+	rules := p.ruleSet.BodyRules()
+	if len(rules) == 0 {
+		return p
+	}
+	head := *p
+	head.exceptions = slices.Concat(p.exceptions, rules)
+	head.settings.Exceptions = p.ruleSet.Except(head.exceptions)
+	return &head
+}
+
+// forUnread returns the policy of detect mode for a request that has ended with its body unread. All rules apply if a
+// service may have got the request.
+func (p *RequestPolicy) forUnread(x Exchange) *RequestPolicy {
+	if x.AccessRecord().Attempts > 0 {
+		return p
+	}
+	return p.withoutBodyRules()
 }
 
 // runBody passes a request to the engine with a whole body of any size.

@@ -114,14 +114,10 @@ func (c *postponed) Hasten(x Exchange) Inspection {
 
 // End implements [Inspection].
 func (c *postponed) End(x Exchange) PendingVerdict {
-	if c.complete.Load() {
-		return c
+	if !c.complete.Load() {
+		c.body = c.body[:0] // the service has not read all of the body, so only the head is inspected
+		c.policy = c.policy.forUnread(x)
 	}
-	if !c.policy.detectsInHead(x) {
-		c.free()
-		return nil
-	}
-	c.body = c.body[:0] // the service has not read all of the body, so only the head is inspected
 	return c
 }
 

@@ -111,12 +111,9 @@ func (f *Firewall) runHead(p *RequestPolicy, req *Request) crs.Verdict {
 }
 
 // InspectRejected inspects the head of a request that will be rejected anyway, so that an attack is still recorded. It
-// reads no body, and so does nothing if the rules need one.
+// reads no body.
 func (f *Firewall) InspectRejected(p *RequestPolicy, req *Request, x Exchange) error {
-	if p.ruleSet.NeedsBody() {
-		return nil
-	}
-	return f.inspectHead(p, req, x)
+	return f.inspectHead(p.withoutBodyRules(), req, x)
 }
 
 // inspectHead inspects a request without its body.

@@ -41,7 +41,7 @@ type RuleSet struct {
 	byContext   bool // rules are selected by an argument's context
 	// textsOnly: no rule checks numbers in arrays, see flattenJSON.
 	textsOnly bool
-	needsBody bool // see [RuleSet.NeedsBody]
+	bodyRules []Exception // see [RuleSet.BodyRules]
 }
 
 // Rule describes a rule for findings and lists.
@@ -193,9 +193,9 @@ func (s *RuleSet) Knows(id int, tag string) bool {
 	return len(s.Rules(id, tag)) > 0 || s.otherNames()[tag]
 }
 
-// NeedsBody reports whether a correct request may look like an attack without its body. The operator's rules of
-// phase 2 may demand a field, while the built-in rules only look for what must not be there.
-func (s *RuleSet) NeedsBody() bool { return s.needsBody }
+// BodyRules returns exceptions for the rules that may misjudge a correct request without its body. The operator's rules
+// of phase 2 may demand a field, while the built-in rules only look for what must not be there.
+func (s *RuleSet) BodyRules() []Exception { return s.bodyRules }
 
 // index checks that the prefilter was made from the engine's rules, and records their descriptions.
 func (s *RuleSet) index(p Profile, text *loaded, ids []int) error {
@@ -223,7 +223,7 @@ func (s *RuleSet) index(p Profile, text *loaded, ids []int) error {
 			s.whole = true
 		}
 		if slices.Contains(p.Rules, r.File) && prefilter.Phase(r) == 2 && !text.removed[r.ID] {
-			s.needsBody = true
+			s.bodyRules = append(s.bodyRules, Exception{Rule: r.ID})
 		}
 	}
 	if !slices.Equal(read, ids) {
