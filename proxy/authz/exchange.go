@@ -77,7 +77,9 @@ func (x *exchange) send(ctx context.Context, a *Authorizer, r *Request) (*Result
 		}
 		tried.Add(e)
 		x.prepare(a, r, &sub, !svc.AllTried(&tried))
-		x.out.NoRetry = attempt >= svc.Attempts
+		if attempt < svc.Attempts {
+			x.out.RetryShare = svc.RetryBudget
+		}
 		x.out.NewConn = newConn
 		result, err := x.roundTrip(ctx, e, a)
 		switch {

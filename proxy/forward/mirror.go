@@ -165,7 +165,6 @@ func (c *mirrorCopy) requestLike(r *rewrite.Request) *upstream.Request {
 		Method: strings.Clone(sent.Method), Target: strings.Clone(sent.Target), Bare: sent.Bare,
 		Host:   strings.Clone(r.HostFor(c.service.Host)),
 		Header: header.Clone(sent.Header), Drop: sent.Drop, Set: slices.Clone(sent.Set), Timeouts: c.service.timeouts,
-		NoRetry: true,
 	}
 	for i, f := range out.Set {
 		out.Set[i] = upstream.Field{Name: strings.Clone(f.Name), Value: strings.Clone(f.Value)}

@@ -54,9 +54,15 @@ func compileRetry(c *conf.Retry) retryRules {
 
 func (r *retryRules) onStatus(status int) bool { return slices.Contains(r.statuses, status) }
 
-// retriesReset reports whether the rules allow another try if the connection breaks in this one.
-func (r *retryRules) retriesReset(attempt int) bool {
-	return attempt < r.attempts && r.kinds&(1<<upstream.Reset) != 0
+// shareAfterReset returns the budget for another try if the connection breaks in this one, or 0 if none would follow.
+func (r *retryRules) shareAfterReset(attempt int) float64 {
+	switch {
+	case attempt >= r.attempts, r.kinds&(1<<upstream.Reset) == 0:
+		return 0
+	case r.unbudgeted:
+		return 1
+	}
+	return r.budget
 }
 
 // pause returns how long to wait before try attempt+1: exponential backoff with jitter.

@@ -44,35 +44,33 @@ func (b *Budget) Count(now time.Time) { b.slot(now).requests.Add(1) }
 // Take reports whether a request may be sent again, and counts that if so. share is the most that may be sent again;
 // above maxRetryShare it counts as that.
 func (b *Budget) Take(now time.Time, share float64) bool {
-	millionths := int64(min(share, maxRetryShare)*1e6 + 0.5)
-	if millionths <= 0 {
-		return false
-	}
 	current := b.slot(now)
 	current.retries.Add(1) // before the check, so that two cores cannot both take the last one
 	all, requests, retries := b.sums(now)
+	if !b.covers(all, requests, retries, share) {
+		current.retries.Add(-1)
+		return false
+	}
 	spent := b.spent.Load()
-	if retries*1e6 <= requests*millionths {
-		for spent < all && !b.spent.CompareAndSwap(spent, all) {
-			spent = b.spent.Load()
-		}
-		return true
+	for spent < all && !b.spent.CompareAndSwap(spent, all) {
+		spent = b.spent.Load()
 	}
-	if retries == 1 && (all-spent)*millionths >= 1e6 && b.spent.CompareAndSwap(spent, all) {
-		return true
-	}
-	current.retries.Add(-1)
-	return false
+	return true
 }
 
-// hasRoom reports whether Take would allow a retry now, with the largest share.
-func (b *Budget) hasRoom(now time.Time) bool {
-	const requestsPerRetry = 1 / maxRetryShare
+// hasRoom reports whether Take would allow a retry now.
+func (b *Budget) hasRoom(now time.Time, share float64) bool {
 	all, requests, retries := b.sums(now)
-	if retries == 0 {
+	return b.covers(all, requests, retries+1, share)
+}
+
+// covers reports whether the requests pay for so many retries, which include the one in question.
+func (b *Budget) covers(all, requests, retries int64, share float64) bool {
+	if retries == 1 {
 		requests = max(requests, all-b.spent.Load())
 	}
-	return requests >= (retries+1)*requestsPerRetry
+	millionths := int64(min(share, maxRetryShare)*1e6 + 0.5)
+	return retries*1e6 <= requests*millionths
 }
 
 // sums returns the number of all requests, and the requests and retries of the last ten seconds.

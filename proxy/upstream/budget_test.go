@@ -91,8 +91,8 @@ func TestHasRoomPredictsTake(t *testing.T) {
 		for i := range 100 {
 			now = now.Add(pause)
 			b.Count(now)
-			predicted := b.hasRoom(now)
-			if taken := b.Take(now, maxRetryShare); taken != predicted {
+			predicted := b.hasRoom(now, 0.1)
+			if taken := b.Take(now, 0.1); taken != predicted {
 				t.Fatalf("request %d, one in %v: Take is %t, but hasRoom was %t", i, pause, taken, predicted)
 			}
 		}

@@ -241,7 +241,7 @@ func (e *Endpoint) takeIdle(out *Request) *conn {
 		return nil
 	}
 	owner := e.state.owner.Load()
-	if owner == nil || !owner.Budget().hasRoom(time.Now()) {
+	if owner == nil || !owner.Budget().hasRoom(time.Now(), out.RetryShare) {
 		return nil
 	}
 	return e.pool.take(forRepeatable)

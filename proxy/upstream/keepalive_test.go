@@ -51,16 +51,13 @@ func TestIdleConnectionsAreLeftBeforeTheUpstreamClosesThem(t *testing.T) {
 				e := use(t, r, conf.Service{Timeout: timeout}, url).Pick(0, nil)
 				defer e.retire()
 				fetch(t, e, get("/"))
-				if method == "GET without a budget" {
-					*e.state.owner.Load().Budget() = Budget{}
-				}
 				before := made.Load()
 				r.clock.Add(int64(idle))
 				out := get("/")
 				if method == "POST" {
 					out = post(strings.NewReader("x"), 1)
 				}
-				out.NoRetry = method == "GET without a retry"
+				out.RetryShare = map[string]float64{"GET": 0.2, "POST": 0.2, "GET without a budget": 0.0001}[method]
 				fetch(t, e, out)
 				return made.Load() == before
 			}

@@ -97,8 +97,9 @@ type Request struct {
 	PinnedConns *PinnedConns
 	Caller      string
 
-	// NoRetry says that no other try follows if the connection breaks, even for an idempotent method.
-	NoRetry bool
+	// RetryShare is the share of the [Budget] within which an idempotent request is tried again if the connection
+	// breaks. With 0, no other try follows.
+	RetryShare float64
 	// NewConn avoids the idle connections of HTTP/1.1. It is for the try after an [Error] with MaybeStale.
 	NewConn bool
 
@@ -127,7 +128,7 @@ func (r *Request) field(name string) []string { return r.Layout.Values(r.Header,
 func (r *Request) CanResend() bool { return !r.isStreamed() || r.canRewind() }
 
 // expectsRetry reports whether another try may follow if the connection breaks, provided that the body allows it.
-func (r *Request) expectsRetry() bool { return !r.NoRetry && Idempotent(r.Method) }
+func (r *Request) expectsRetry() bool { return r.RetryShare > 0 && Idempotent(r.Method) }
 
 func (r *Request) canRewind() bool {
 	body, ok := r.Body.(Rewinder)
