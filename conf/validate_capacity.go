@@ -8,8 +8,7 @@ func (v *validator) capacity(path string, c *Capacity) {
 	}
 }
 
-// maxOrdinaryBody is the largest body that is not taken for an upload. By default, the firewall reads as much before a
-// request takes a slot.
+// maxOrdinaryBody is the largest body that is not taken for an upload.
 const maxOrdinaryBody = 1 << 20
 
 // IsForUploads reports whether the route's max_body invites large bodies, which reach the service at the client's pace.

@@ -146,7 +146,7 @@ func (x *Exchange) GaveUp() bool {
 }
 
 // setResponseTimeout sets how long the service may take until the head of its response, over all tries. The time in
-// which the client sent a body for inspection does not count, nor does the wait for a place at the service.
+// which the client sent a body for inspection does not count, nor does the wait for a slot at the service.
 func (x *Exchange) setResponseTimeout(delay time.Duration) {
 	most := x.ResponseTimeout()
 	x.out.Timeouts = x.service.timeouts

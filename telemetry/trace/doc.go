@@ -83,7 +83,7 @@ type Request struct {
 	Decision      Decision
 	Scheme        string          // of the client's request; only for spans
 	SentPath      string          // that the service got, without the prefix of its URL; only for spans
-	Queued        time.Duration   // waiting for a place at the service, before the first try
+	Queued        time.Duration   // waiting for a slot at the service, before the first try
 	Neighbour     Neighbour       // only for Memory
 	Stages        []string        // names of all stages in their order; they do not change
 	ServiceReason string          // why the service was chosen, if the route has several; does not change

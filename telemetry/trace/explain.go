@@ -85,7 +85,7 @@ func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation
 		note("in the queue of the service %s, it waited %.0f ms while %s held %d of %d slots",
 			r.Service, millis(j.Queued), n.Name, n.Slots, n.Capacity)
 	} else if j.Queued > 0 {
-		note("it waited %.1f ms for a place at the service %s, which was busy", millis(j.Queued), r.Service)
+		note("it waited %.1f ms for a slot at the service %s, which was busy", millis(j.Queued), r.Service)
 	}
 	if j.UnknownTier != "" {
 		names := "the credential names"
