@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"sluice/internal/wait"
 	"sluice/telemetry/usage"
 	"sluice/tenant/plan"
 	"sluice/tenant/store"
@@ -42,7 +41,7 @@ type tenant struct {
 type busyDay struct {
 	tenant *tenant
 	day    int
-	rank   int // among the tenant's days; 0: its busiest
+	round  int // 0 for the tenant's busiest day, and 1 for its others
 }
 
 // readDays reads the totals of days, newest first.
@@ -99,7 +98,7 @@ func (s *search) readHours(per time.Duration) {
 			busy = append(busy, s.busyDays(t, per)...)
 		}
 	}
-	slices.SortFunc(busy, func(a, b busyDay) int { return cmp.Or(cmp.Compare(a.rank, b.rank), busiestFirst(a, b)) })
+	slices.SortFunc(busy, func(a, b busyDay) int { return cmp.Or(cmp.Compare(a.round, b.round), busiestFirst(a, b)) })
 	s.unread = len(busy)
 	for batch := range slices.Chunk(busy, batchDays) {
 		s.readBatch(batch)
@@ -128,7 +127,7 @@ func (s *search) busyDays(t *tenant, per time.Duration) (busy []busyDay) {
 	}
 	slices.SortFunc(busy, busiestFirst)
 	for i := range busy {
-		busy[i].rank = i
+		busy[i].round = min(i, 1)
 	}
 	return busy
 }
@@ -152,7 +151,7 @@ func (s *search) readBatch(batch []busyDay) {
 	for _, b := range batch {
 		byDay[b.day] = append(byDay[b.day], b.tenant.id)
 	}
-	for i, ids := range wait.InSlices(byDay) {
+	for i, ids := range byDay {
 		for id, hours := range s.history.Hours(s.history.Days[i], ids) {
 			s.tenants[id].hours[i] = hours
 		}

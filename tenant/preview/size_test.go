@@ -38,7 +38,7 @@ func TestThreeThousandTenantsWithAMonthOfUsage(t *testing.T) {
 			r := must.Get(Run(t.Context(), q, d))
 			t.Logf("%s: %v: %s %q", name, time.Since(began), r.Summary, r.Notes)
 			isComplete := len(r.Notes) == 1
-			if r.Total > want || (isComplete && r.Total < want) {
+			if r.Total == 0 || r.Total > want || (isComplete && r.Total < want) {
 				t.Errorf("%s: %s hits %d tenants, want %d", name, limit, r.Total, want)
 			}
 		}

@@ -40,7 +40,7 @@ func (r *Result) noteGaps(s *search, undecided int) {
 		r.note("There was no time to read earlier days.")
 	}
 	if s.unread > 0 {
-		r.note("There was time only for the hours of the tenants' busiest days, so the numbers may be much higher.")
+		r.note("There was time only for the hours of the busiest days, so the numbers may be higher.")
 	}
 	if s.hoursGone {
 		r.note("The hours of older days are no longer kept: see usage.keep_hours.")

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"sluice/internal/wait"
 	"sluice/telemetry/usage"
 )
 
@@ -85,10 +86,8 @@ func (h *UsageHistory) listDays(since int64, zone *time.Location) {
 // Totals returns the number of each tenant for a whole day.
 func (h *UsageHistory) Totals(day UsageDay) map[string]float64 {
 	totals := map[string]float64{}
-	for _, cells := range h.tx.rowCells("span = $1 AND start = $2", spanDay, day.Start) {
-		if len(cells) > 0 {
-			totals[cells[0].Tenant] = h.sum(cells)
-		}
+	for _, row := range h.readRows("span = $1 AND start = $2", spanDay, day.Start) {
+		totals[row.tenant] = row.amount
 	}
 	for _, hour := range day.Hours {
 		for tenant, amount := range h.queued[hour] {
@@ -126,17 +125,30 @@ func (h *UsageHistory) readHours(hours []int64, tenants []string) map[string][]f
 	}
 	where := "span = $1 AND start IN (" + strings.Join(starts, ",") + ") AND tenant IN " + placeholders(2, len(tenants))
 	args := append([]any{spanHour}, anySlice(tenants)...)
-	for hour, cells := range h.tx.rowCells(where, args...) {
-		if len(cells) > 0 {
-			amounts[cells[0].Tenant][slices.Index(hours, hour)] += h.sum(cells)
-		}
+	for _, row := range h.readRows(where, args...) {
+		amounts[row.tenant][slices.Index(hours, row.start)] += row.amount
 	}
 	return amounts
 }
 
-func (h *UsageHistory) sum(cells []usage.Cell) (sum float64) {
-	for i := range cells {
-		sum += h.weigh(&cells[i])
+// weighedRow is a row of usage_rows with the sum of its cells.
+type weighedRow struct {
+	start   int64
+	tenant  string
+	encoded []byte
+	amount  float64
+}
+
+// readRows returns the rows that meet a condition. While it decodes them, requests get the CPU first.
+func (h *UsageHistory) readRows(where string, args ...any) []weighedRow {
+	columns := func(r *weighedRow) []any { return []any{&r.start, &r.tenant, &r.encoded} }
+	rows := allRows(h.tx, columns, "SELECT start, tenant, cells FROM usage_rows WHERE "+where, args...)
+	var cells []usage.Cell
+	for i, row := range wait.InSlices(rows) {
+		cells = h.tx.decode(cells[:0], row.encoded)
+		for j := range cells {
+			rows[i].amount += h.weigh(&cells[j])
+		}
 	}
-	return sum
+	return rows
 }
