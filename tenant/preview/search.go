@@ -10,7 +10,7 @@ import (
 	"sluice/tenant/store"
 )
 
-// batchDays is the number of tenants' days whose hours are read between two looks at the clock.
+// batchDays is the number of tenants' days that are grouped by their date, so that they need fewer queries.
 const batchDays = 200
 
 // search is one pass through the usage.
@@ -101,10 +101,14 @@ func (s *search) readHours(per time.Duration) {
 	slices.SortFunc(busy, func(a, b busyDay) int { return cmp.Or(cmp.Compare(a.round, b.round), busiestFirst(a, b)) })
 	s.unread = len(busy)
 	for batch := range slices.Chunk(busy, batchDays) {
-		s.readBatch(batch)
-		s.unread -= len(batch)
-		if time.Now().After(s.query.Deadline) {
-			return
+		for i, ids := range tenantsByDay(batch) {
+			for id, hours := range s.history.Hours(s.history.Days[i], ids) {
+				s.tenants[id].hours[i] = hours
+			}
+			s.unread -= len(ids)
+			if time.Now().After(s.query.Deadline) {
+				return
+			}
 		}
 	}
 }
@@ -146,16 +150,12 @@ func (t *tenant) mostAround(day int, per time.Duration) (most float64) {
 	return most
 }
 
-func (s *search) readBatch(batch []busyDay) {
-	byDay := make([][]string, len(s.history.Days))
+func tenantsByDay(batch []busyDay) map[int][]string {
+	byDay := map[int][]string{}
 	for _, b := range batch {
 		byDay[b.day] = append(byDay[b.day], b.tenant.id)
 	}
-	for i, ids := range byDay {
-		for id, hours := range s.history.Hours(s.history.Days[i], ids) {
-			s.tenants[id].hours[i] = hours
-		}
-	}
+	return byDay
 }
 
 func spanOf(day store.UsageDay, used float64) span {

@@ -32,17 +32,18 @@ export function draftOf(read: () => TierLimit): TierLimit | undefined {
 
 /** Whom the limit at an index would have hit, if the tier had had these limits. */
 export function PastHits({ tier, limits, index }: { tier: string; limits: TierLimit[]; index: number }) {
-  const typed = JSON.stringify(limits);
+  const typed = JSON.stringify({ limits });
   const settled = useSettled(typed);
   const load = useLoad(async (signal) => {
-    const params = { path: { name: tier }, query: { limit_name: limits[index]?.name } };
+    const body = JSON.parse(settled) as { limits: TierLimit[] };
+    const params = { path: { name: tier }, query: { limit_name: body.limits[index]?.name } };
     try {
-      return await ok(api.POST("/api/v1/tiers/{name}/preview", { params, body: { limits }, signal }));
+      return await ok(api.POST("/api/v1/tiers/{name}/preview", { params, body, signal }));
     } catch (error) {
       if (error instanceof ApiError && error.faults[0]) return error.faults[0].detail;
       throw error;
     }
-  }, [tier, settled]);
+  }, [tier, index, settled]);
   return (
     <div class="tiers-hits" role="region" aria-label="Preview" tabIndex={0} aria-busy={load.busy || typed !== settled}>
       <Loaded of={load} lines={2}>
