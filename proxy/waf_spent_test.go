@@ -140,3 +140,16 @@ func TestARuleAboutTheBodyHidesNoAttackInTheHeadOfASpentTenant(t *testing.T) {
 		}
 	}
 }
+
+func TestRulesThatExemptARequestStillApplyToASpentTenant(t *testing.T) {
+	for name, action := range map[string]string{
+		"allow": "allow", "ctl": "pass,ctl:ruleEngine=Off", "skip": "pass,skipAfter:END-REQUEST-949-BLOCKING-EVALUATION",
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := withOwnRule(t, "block", `SecRule REQUEST_FILENAME "@streq /five" "id:10001,phase:2,nolog,`+action+`"`)
+			for _, status := range []int{200, 429} {
+				c.upload("/five", strings.NewReader(paddedNote("", cheapBody)), status, "X-Note: ${jndi:ldap://a/b}")
+			}
+		})
+	}
+}

@@ -194,7 +194,8 @@ func (s *RuleSet) Knows(id int, tag string) bool {
 }
 
 // BodyRules returns exceptions for the rules that may misjudge a correct request without its body. The operator's rules
-// of phase 2 may demand a field, while the built-in rules only look for what must not be there.
+// of phase 2 may demand a field, while the built-in rules only look for what must not be there. Rules that
+// allow a request or skip others are not among them.
 func (s *RuleSet) BodyRules() []Exception { return s.bodyRules }
 
 // index checks that the prefilter was made from the engine's rules, and records their descriptions.
@@ -222,7 +223,8 @@ func (s *RuleSet) index(p Profile, text *loaded, ids []int) error {
 		if inProgram && slices.ContainsFunc(r.Links(), needsWholeBody) {
 			s.whole = true
 		}
-		if slices.Contains(p.Rules, r.File) && prefilter.Phase(r) == 2 && !text.removed[r.ID] {
+		isOwnOfPhase2 := slices.Contains(p.Rules, r.File) && prefilter.Phase(r) == 2
+		if isOwnOfPhase2 && !info.influences && !text.removed[r.ID] {
 			s.bodyRules = append(s.bodyRules, Exception{Rule: r.ID})
 		}
 	}
