@@ -304,7 +304,7 @@ func (c change) write(ctx context.Context, t *Target, dry bool, want *policyFile
 	body := c.body(dry, want)
 	if tier, isTier := strings.CutPrefix(c.name, "tiers."); isTier {
 		var err error
-		body, err = c.tierBody(ctx, t, tier)
+		body, err = c.checkedTier(ctx, t, tier)
 		if err != nil {
 			return err
 		}

@@ -14,8 +14,12 @@ import (
 // would remove them with any change, and only its audit log shows the tier as it is stored.
 func checkNoHiddenLimits(ctx context.Context, t *Target, tier string) error {
 	var log adminapi.List[store.Entry]
-	// Without the log nothing is known, and the change itself reports a fault of the node.
-	_ = t.get(ctx, withQuery("/api/v1/audit", "kind", store.KindTier, "id", tier), &log)
+	err := t.get(ctx, withQuery("/api/v1/audit", "kind", store.KindTier, "id", tier), &log)
+	if err != nil {
+		t.operator.warn("The audit log cannot be read, so a node of 0.7.0 could remove limits of the tier " + tier +
+			" unnoticed: " + err.Error())
+		return nil
+	}
 	for _, e := range log.Items {
 		if e.Before == nil && e.After == nil { // the call has changed nothing
 			continue
@@ -25,13 +29,14 @@ func checkNoHiddenLimits(ctx context.Context, t *Target, tier string) error {
 			return nil
 		}
 		return fmt.Errorf("this node is too old to know the limit %s of the tier %s, and would remove it; "+
-			"call an upgraded node with --admin", stored.SideLimits[0].Name, tier)
+			"call an upgraded node with --admin, or after a rollback use the command of 0.7.0",
+			stored.SideLimits[0].Name, tier)
 	}
 	return nil
 }
 
-// tierBody returns the body that makes a change of a tier.
-func (c change) tierBody(ctx context.Context, t *Target, tier string) (members, error) {
+// checkedTier returns the body that makes a change of a tier.
+func (c change) checkedTier(ctx context.Context, t *Target, tier string) (members, error) {
 	if c.before["side_limits"] == nil {
 		return c.after, checkNoHiddenLimits(ctx, t, tier)
 	}

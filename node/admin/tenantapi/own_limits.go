@@ -118,7 +118,7 @@ func amountsWithoutEffect(in plan.Input, patch map[string]any, ownQuota *store.L
 
 func onlyATrial(l *plan.Limit) string {
 	return fmt.Sprintf("This is a trial for the limit %s, and a size of its own would end with it. "+
-		"Change %[1]s for the tenant, and the trial follows.", l.TrialOf)
+		"Use sluice tenant set --limit %[1]s, and the trial follows.", l.TrialOf)
 }
 
 func noSuchLimit(tier *plan.Tier, name string) string {
