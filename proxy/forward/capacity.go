@@ -91,16 +91,6 @@ func (x *Exchange) Leave() {
 	}
 }
 
-// abandon ends a request whose client has left. The service may not notice that: a thread of FastAPI works on.
-func (x *Exchange) abandon() {
-	if x.place == nil || x.Queued == 0 || !x.Sent() {
-		return
-	}
-	x.leaveReplica()
-	x.service.places.Abandon(x.place, x.Queued)
-	x.place = nil
-}
-
 // enterReplica counts a request with a place at the endpoint of its next try.
 func (x *Exchange) enterReplica(e *upstream.Endpoint) {
 	if x.place == nil || x.service.capacity.PerReplica == 0 {

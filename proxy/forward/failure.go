@@ -44,7 +44,6 @@ func (x *Exchange) Failure(err error) *reject.Rejection {
 		if x.Body.TimedOut() { // the server then ends the context, too
 			return reject.Because(reject.ClientTimeout, err)
 		}
-		x.abandon()
 		return reject.Because(reject.ClientGone, err)
 	case upstream.ClientBody:
 		return reject.UnreadBody(err)

@@ -31,11 +31,10 @@ type Count struct {
 	n atomic.Int64
 
 	// Only in Places, whose lock guards them:
-	queue       []*waiter // its waiting requests, in their order
-	lastTurn    uint64
-	newestFirst bool // until queue is empty; see [Places.Abandon]
+	queue    []*waiter // its waiting requests, in their order
+	lastTurn uint64
 
-	_ [23]byte // two callers share no cache line
+	_ [24]byte // two callers share no cache line
 }
 
 // forgotten marks a count that is no longer in the table.

@@ -14,9 +14,8 @@
 // # The queue
 //
 // A place that becomes free goes to the waiting caller with the fewest requests at the service; among equals, to the
-// one whose last turn is longest ago. The requests of one caller are served in their order, except after
-// [Places.Abandon]. So each caller gets an equal share of the places, or what it asks for if that is less, however many
-// requests the others send.
+// one whose last turn is longest ago. The requests of one caller are served in their order. So each caller gets an
+// equal share of the places, or what it asks for if that is less, however many requests the others send.
 //
 // That alone would make a new caller wait until a request ends, which may be long. So a caller may have at most eight
 // times as many places as are free. One caller alone gets 36 of 40 places, and the next one finds some free.

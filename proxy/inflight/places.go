@@ -202,7 +202,6 @@ func (p *Places) remove(w *waiter) {
 	at := slices.Index(c.queue, w)
 	c.queue = slices.Delete(c.queue, at, at+1)
 	if len(c.queue) == 0 {
-		c.newestFirst = false
 		p.waiting = slices.DeleteFunc(p.waiting, func(other *Count) bool { return other == c })
 	}
 }
@@ -256,9 +255,6 @@ func (p *Places) fill(freed uint64) {
 		}
 		freed = 0
 		w := c.queue[0]
-		if c.newestFirst {
-			w = c.queue[len(c.queue)-1]
-		}
 		p.remove(w)
 		c.n.Add(1 - oneWaiting)
 		p.turns++
@@ -282,22 +278,6 @@ func (p *Places) Leave(c *Count) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.fill(1)
-}
-
-// maxAbandoned is the longest time for which an abandoned request keeps its place.
-const maxAbandoned = 10 * time.Second
-
-// Abandon is Leave for a request that has waited, and whose client has left while the service may still work on it.
-// The next in the queue are about to time out, too, and passing the place along them would start all their handlers.
-// So the place stays taken for as long as the request has waited.
-//
-// The caller's newest requests then come first. Otherwise each place would again go to one that is about to time out,
-// and the queue would never recover.
-func (p *Places) Abandon(c *Count, waited time.Duration) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	c.newestFirst = len(c.queue) > 0
-	time.AfterFunc(min(waited, maxAbandoned), func() { p.Leave(c) })
 }
 
 // Stats is the state of a service's places.
