@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -231,17 +232,17 @@ func serviceGaps(d *conf.Document) []gap {
 	return gaps
 }
 
-// capacityGaps are about the services that tenants share. A service for uploads should have no capacity, and neither
-// should one that leads long requests past the queue of the same upstreams.
+// capacityGaps are about the services that tenants share. A service for uploads should have no capacity. Of those with
+// the same upstreams, only the one with the most routes needs it, because the others lead requests past its queue.
 func capacityGaps(d *conf.Document) (gaps []gap) {
-	shared := map[string]bool{}
+	sharedRoutes := map[string]int{} // by service
 	for _, r := range d.Routes {
 		if r.IsForUploads() || len(r.Tenants) == 1 {
 			continue
 		}
 		r.ServiceFor.Tenants = nil // these are deployments for single tenants
 		for _, name := range r.Services() {
-			shared[name] = true
+			sharedRoutes[name]++
 		}
 	}
 	queued := map[string]bool{} // by upstreams
@@ -250,8 +251,11 @@ func capacityGaps(d *conf.Document) (gaps []gap) {
 			queued[s.UpstreamsKey()] = true
 		}
 	}
-	for name, s := range d.Services {
-		if shared[name] && !queued[s.UpstreamsKey()] {
+	names := slices.Sorted(maps.Keys(sharedRoutes))
+	slices.SortStableFunc(names, func(a, b string) int { return sharedRoutes[b] - sharedRoutes[a] })
+	for _, name := range names {
+		if s, known := d.Services[name]; known && !queued[s.UpstreamsKey()] {
+			queued[s.UpstreamsKey()] = true
 			gaps = append(gaps, optional(conf.ServicePath(name),
 				"One tenant's slow calls can stall all others. Write how many requests a replica handles at once.",
 				"capacity: {per_replica: 40, wait: 1m}"))
