@@ -66,10 +66,11 @@ func previewTier(quota members) previewer {
 		if err != nil {
 			return err
 		}
-		affected := plural(len(tenants), "tenant")
+		affected := plural(len(tenants), "active tenant")
 		over := slices.DeleteFunc(tenants, func(u usageapi.TenantUsage) bool {
 			counted, _ := conf.ParsePeriod(u.Per)
-			return counted != window || float64(u.Used) < requests // the use of another window says nothing
+			// The use of another window says nothing.
+			return u.Overridden || counted != window || float64(u.Used) < requests
 		})
 		fmt.Fprintf(w, "This change affects %s.\n", affected)
 		if requests > 0 && len(over) > 0 {
@@ -91,21 +92,29 @@ func previewLimit(changedTier members, limit string) previewer {
 			return err
 		}
 		fmt.Fprintln(w, r.Summary)
-		for _, hit := range r.Items[:min(len(r.Items), previewedTenants)] {
-			who := hit.Tenant
-			if hit.Name != "" {
-				who = hit.Name + " (" + hit.Tenant + ")"
-			}
-			peak := withUnit(conf.Amount(hit.Peak).String(), r.Unit)
-			from := hit.PeakFrom.Local().Format("2006-01-02 15:04 MST")
-			fmt.Fprintf(w, "  %s: %s, with a peak of %s from %s\n", who, plural(hit.Windows, "time"), peak, from)
-		}
+		printPreviewed(w, r.Items, r.Unit)
 		if r.Total > previewedTenants {
 			fmt.Fprintf(w, "  and %d more\n", r.Total-previewedTenants)
 		}
+		printPreviewed(w, r.Spared, r.Unit)
 		for _, note := range r.Notes {
 			fmt.Fprintln(w, note)
 		}
 		return nil
+	}
+}
+
+func printPreviewed(w io.Writer, list []preview.Hit, unit string) {
+	for _, hit := range list[:min(len(list), previewedTenants)] {
+		who := hit.Tenant
+		if hit.Name != "" {
+			who = hit.Name + " (" + hit.Tenant + ")"
+		}
+		if hit.SparedBy != "" {
+			who += ", which has " + hit.SparedBy + " for now"
+		}
+		peak := withUnit(conf.Amount(hit.Peak).String(), unit)
+		from := hit.PeakFrom.Local().Format("2006-01-02 15:04 MST")
+		fmt.Fprintf(w, "  %s: %s, with a peak of %s from %s\n", who, plural(hit.Windows, "time"), peak, from)
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"sluice/proxy/quota"
 	"sluice/telemetry/lastseen"
 	"sluice/telemetry/series"
+	"sluice/tenant/plan"
 	"sluice/tenant/store"
 )
 
@@ -317,6 +318,7 @@ func (t *Tenancy) fill(ctx context.Context, u *usageapi.TenantUsages, all map[st
 		if s, ok := quotaOf(id, one.TokenTier); ok {
 			one.Tier = s.Tier
 			one.Limit = s.Size
+			one.Overridden = s.Source == plan.FromTenant || s.Raise != nil
 			if s.Corrected != 0 {
 				corrected[id] = s.Corrected
 			}

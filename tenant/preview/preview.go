@@ -3,6 +3,7 @@ package preview
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -16,10 +17,10 @@ import (
 const ReadTime = 1500 * time.Millisecond
 
 const (
-	// lookBack is how much usage is read. Windows of more than a week get longLookBack, which has a whole month
-	// wherever that begins.
-	lookBack     = 30 * 24 * time.Hour
-	longLookBack = 62 * 24 * time.Hour
+	// lookBack is how much usage is read.
+	lookBack = 30 * 24 * time.Hour
+	// MaxLookBack is for windows of more than a week. It has a whole month, wherever that begins.
+	MaxLookBack = 62 * 24 * time.Hour
 	// maxListed is the number of tenants that a result names.
 	maxListed = 100
 )
@@ -34,12 +35,13 @@ type Usage interface {
 
 // Query asks whom one limit of a tier would have hit.
 type Query struct {
-	Tier   *plan.Tier // as it would be
-	Limit  string     // the name of one of its limits
-	Routes []conf.Route
+	Tier     *plan.Tier // as it would be
+	Limit    string     // the name of one of its limits
+	Enforced *plan.Tier // as it is now; nil: it is new, or rejects nothing
+	Routes   []conf.Route
 
 	PlanOf    func(tenant string) plan.Input // as it is now
-	Deletions map[string][]time.Time         // of tenants, since [Query.Since]
+	Deletions map[string][]time.Time         // of tenants, within MaxLookBack
 
 	Now      time.Time
 	Deadline time.Time // after it, the result has only the usage that has been read
@@ -50,10 +52,11 @@ type Result struct {
 	Limit   string   `json:"limit"`
 	Unit    string   `json:"unit,omitempty"` // of the peaks; absent: requests
 	Summary string   `json:"summary"`
-	Days    int      `json:"days"`            // that were read; 0: usage cannot tell
-	Total   int      `json:"total"`           // of the tenants that were hit
-	Hours   int      `json:"hours,omitempty"` // in which any tenant was hit; only for a window of an hour
-	Items   []Hit    `json:"items"`           // the highest peaks first
+	Days    int      `json:"days"`             // that were read; 0: usage cannot tell
+	Total   int      `json:"total"`            // of the tenants that were hit
+	Hours   int      `json:"hours,omitempty"`  // in which any tenant was hit; only for a window of an hour
+	Items   []Hit    `json:"items"`            // the highest peaks first
+	Spared  []Hit    `json:"spared,omitempty"` // they would be hit later, and are not in Total
 	Notes   []string `json:"notes,omitempty"`
 }
 
@@ -64,28 +67,35 @@ type Hit struct {
 	Windows  int       `json:"windows"` // in which it did so
 	Peak     float64   `json:"peak"`    // the most in one window
 	PeakFrom time.Time `json:"peak_from"`
+	SparedBy string    `json:"spared_by,omitempty"` // "a raise" or "credits", which give it more for now
 }
 
 // limitIn returns the limit as it would apply to a tenant. For the zero input, it is that of the tier.
-func (q *Query) limitIn(in plan.Input) *plan.Limit {
+func (q *Query) limitIn(in plan.Input) (l *plan.Limit, found bool) {
 	in.Tier = q.Tier
 	limits := append(in.TierLimits(), in.SideLimits()...)
 	at := slices.IndexFunc(limits, func(l plan.Limit) bool { return l.Name == q.Limit })
-	return &limits[at]
+	if at < 0 {
+		return nil, false
+	}
+	return &limits[at], true
 }
 
-// Since returns the time from which usage is read.
-func (q *Query) Since() time.Time {
-	l := q.limitIn(plan.Input{})
-	if plan.Window(l.Present).Std() > conf.CalendarWeek.Std() {
-		return q.Now.Add(-longLookBack)
-	}
-	return q.Now.Add(-lookBack)
+// isCapped reports whether an enforced limit has kept usage from exceeding l.
+func (q *Query) isCapped(l *plan.Limit) bool {
+	return slices.ContainsFunc(plan.Input{Tier: q.Enforced}.TierLimits(), func(enforced plan.Limit) bool {
+		sameRoutes := len(enforced.Routes) == 0 || slices.Equal(enforced.Routes, l.Routes)
+		sameCount := enforced.OfTier.Unit == l.OfTier.Unit && enforced.OfTier.Per == l.OfTier.Per
+		return sameRoutes && sameCount && sizeOf(&enforced) <= sizeOf(l)
+	})
 }
 
 // Run responds to a query. kept is nil if the node counts no usage.
 func Run(ctx context.Context, q *Query, kept Usage) (*Result, error) {
-	l := q.limitIn(plan.Input{})
+	l, found := q.limitIn(plan.Input{})
+	if !found {
+		return nil, fmt.Errorf("preview: the tier %s has no limit %q", q.Tier.Name, q.Limit)
+	}
 	per := plan.Window(l.Present).Std()
 	switch {
 	case kept == nil:
@@ -95,12 +105,16 @@ func Run(ctx context.Context, q *Query, kept Usage) (*Result, error) {
 	case per < time.Hour:
 		return cannotTell(l, "it is kept by the hour"), nil
 	}
+	since := q.Now.Add(-lookBack)
+	if per > conf.CalendarWeek.Std() {
+		since = q.Now.Add(-MaxLookBack)
+	}
 	daysDeadline := q.Deadline
 	if per < 24*time.Hour { // the days alone would prove little
 		daysDeadline = daysDeadline.Add(-ReadTime / 3)
 	}
 	var s search
-	err := kept.ReadHistory(ctx, q.Since(), weigherOf(l, q.Routes), func(h *store.UsageHistory) {
+	err := kept.ReadHistory(ctx, since, weigherOf(l, q.Routes), func(h *store.UsageHistory) {
 		s = search{query: q, history: h, tenants: map[string]*tenant{}}
 		s.readDays(daysDeadline)
 		s.readHours(per)
@@ -126,12 +140,15 @@ func (s *search) result(l *plan.Limit) *Result {
 		}
 		judged++
 		v := judge(t.spans(s.history.Days), t.window, t.size)
-		for _, at := range v.hits {
-			hours[at] = true
-		}
-		if len(v.hits) > 0 {
-			r.Items = append(r.Items, hitOf(t.id, v, l.Unit))
-		} else if v.undecided {
+		switch {
+		case len(v.hits) > 0 && t.sparedBy != "":
+			r.Spared = append(r.Spared, hitOf(t, v, l.Unit))
+		case len(v.hits) > 0:
+			r.Items = append(r.Items, hitOf(t, v, l.Unit))
+			for _, at := range v.hits {
+				hours[at] = true
+			}
+		case v.undecided:
 			undecided++
 		}
 	}
@@ -140,25 +157,31 @@ func (s *search) result(l *plan.Limit) *Result {
 		r.noteGaps(s, 0)
 		return r
 	}
-	slices.SortFunc(r.Items, func(a, b Hit) int {
-		return cmp.Or(cmp.Compare(b.Peak, a.Peak), cmp.Compare(a.Tenant, b.Tenant))
-	})
 	r.Total = len(r.Items)
-	r.Items = r.Items[:min(r.Total, maxListed)]
 	if plan.Window(l.Present).Std() == time.Hour {
 		r.Hours = len(hours)
 	}
 	oldest := time.Unix(s.history.Days[s.firstDay].Hours[0], 0)
 	r.Days = max(1, int(math.Ceil(s.query.Now.Sub(oldest).Hours()/24)))
-	r.summarize(l)
+	r.summarize(l, s.query.isCapped(l))
+	r.Items = highest(r.Items)
+	r.Spared = highest(r.Spared)
 	r.noteGaps(s, undecided)
 	r.noteTerms(l)
 	return r
 }
 
-func hitOf(tenant string, v verdict, u conf.Unit) Hit {
+// highest returns the hits that a result lists.
+func highest(hits []Hit) []Hit {
+	slices.SortFunc(hits, func(a, b Hit) int {
+		return cmp.Or(cmp.Compare(b.Peak, a.Peak), cmp.Compare(a.Tenant, b.Tenant))
+	})
+	return hits[:min(len(hits), maxListed)]
+}
+
+func hitOf(t *tenant, v verdict, u conf.Unit) Hit {
 	return Hit{
-		Tenant: tenant, Windows: len(v.hits),
+		Tenant: t.id, SparedBy: t.sparedBy, Windows: len(v.hits),
 		Peak: v.peak.used / math.Pow10(int(u.Decimals)), PeakFrom: time.Unix(v.peak.from, 0).UTC(),
 	}
 }

@@ -108,8 +108,8 @@ func wantResult(t *testing.T, d *database, q *Query, hits string, sentences ...s
 	t.Helper()
 	r := must.Get(Run(t.Context(), q, d))
 	var got []string
-	for _, hit := range r.Items {
-		got = append(got, fmt.Sprintf("%s:%d:%v", hit.Tenant, hit.Windows, hit.Peak))
+	for _, hit := range append(r.Items, r.Spared...) {
+		got = append(got, fmt.Sprintf("%s:%d:%v", hit.Tenant, hit.Windows, hit.Peak)+hit.SparedBy)
 	}
 	if strings.Join(got, " ") != hits {
 		t.Errorf("got the hits %q, want %q", got, hits)
@@ -147,7 +147,8 @@ func TestALimitHitsOnlyWhomItApplies(t *testing.T) {
 			},
 		},
 		"other terms": {
-			limit: hourly, hits: "elsewhere:1:400", says: "leaves out 3 tenants",
+			limit: hourly, hits: "elsewhere:1:400 prepaid:1:400credits raised:1:400a raise",
+			says: "at least 1 tenant, in 1 hour. When raises and credits end, it would hit 2 further tenants.",
 			cells: []usage.Cell{
 				served("own", noon, 400), served("raised", noon, 400), served("prepaid", noon, 400), served("", noon, 400),
 				served("premium", noon, 400), served("deleted", noon, 400), served("elsewhere", noon, 400),
@@ -225,6 +226,19 @@ func TestAResultNamesTheUsageThatItLacks(t *testing.T) {
 			q.Deadline = time.Time{}
 			wantResult(t, d, q, "b:1:400", "In the last day,", "no time to read earlier days", "busiest days")
 		})
+	}
+}
+
+func TestUsageCannotTellAboveTheEnforcedLimit(t *testing.T) {
+	d := open(t, sqliteURL(t))
+	d.add(t, served("a", november(10, 1), 200))
+	for enforced, says := range map[string]string{
+		"requests: 200, per: 1h": "cannot tell", hourly: "cannot tell", "requests: 301, per: 1h": "shows no tenant",
+		hourly + ", overage: 1": "shows no tenant", hourly + ", mode: shadow": "shows no tenant",
+	} {
+		q := queryOf(t, hourly, "")
+		q.Enforced = queryOf(t, enforced, "").Tier
+		wantResult(t, d, q, "", says)
 	}
 }
 

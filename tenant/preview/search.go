@@ -27,10 +27,11 @@ type search struct {
 
 // tenant has the usage of a tenant that the limit applies to.
 type tenant struct {
-	id     string
-	window window
-	size   float64 // with the overage, in steps
-	since  int64   // earlier usage is that of a deleted tenant with the same id
+	id       string
+	window   window
+	size     float64 // with the overage, in steps
+	since    int64   // earlier usage is that of a deleted tenant with the same id
+	sparedBy string  // see [Hit]
 
 	// These are by the index of the day.
 	totals []float64
@@ -70,23 +71,36 @@ func (s *search) newTenant(id string) *tenant {
 	if id == "" || in.Tier == nil || in.Tier.Name != s.query.Tier.Name {
 		return nil
 	}
-	l := s.query.limitIn(in)
-	hasCredits := slices.ContainsFunc(l.Reserves, func(r plan.Limit) bool { return r.Credit != nil })
-	if l.Source == plan.FromTenant || l.Raise != nil || hasCredits {
+	l, _ := s.query.limitIn(in) // Run has found it
+	if l.Source == plan.FromTenant {
 		s.ownTerms++
 		return nil
 	}
-	t := &tenant{
-		id: id, window: windowOf(l, in.Zones), size: float64(l.InSteps().Requests),
-		totals: make([]float64, len(s.history.Days)), hours: map[int][]float64{},
+	t := &tenant{id: id, totals: make([]float64, len(s.history.Days)), hours: map[int][]float64{}}
+	if l.Raise != nil {
+		t.sparedBy = "a raise"
+		l.Present = l.Usual
 	}
-	for i := range l.Reserves {
-		t.size += float64(l.Reserves[i].InSteps().Requests)
+	if slices.ContainsFunc(l.Reserves, func(r plan.Limit) bool { return r.Credit != nil }) {
+		t.sparedBy = "credits"
 	}
+	t.window = windowOf(l, in.Zones)
+	t.size = sizeOf(l)
 	for _, at := range s.query.Deletions[id] {
 		t.since = max(t.since, at.Unix())
 	}
 	return t
+}
+
+// sizeOf returns how many steps a limit admits in each window, with its overage.
+func sizeOf(l *plan.Limit) float64 {
+	steps := l.InSteps().Requests
+	for _, r := range l.Reserves {
+		if r.Reserve == usage.Overage {
+			steps += r.InSteps().Requests
+		}
+	}
+	return float64(steps)
 }
 
 // readHours reads the hours of busy days. Each tenant's busiest day comes first, so that a search that runs out of time

@@ -14,27 +14,38 @@ func cannotTell(l *plan.Limit, why string) *Result {
 	return &Result{Limit: l.Name, Unit: l.Unit.Name, Summary: summary, Items: []Hit{}}
 }
 
-func (r *Result) summarize(l *plan.Limit) {
+func (r *Result) summarize(l *plan.Limit, capped bool) {
+	const whyCapped = "it lacks the requests that today's limit has rejected"
 	past := "day"
 	if r.Days > 1 {
 		past = plural(r.Days, "day")
-	}
-	if r.Total == 0 {
-		r.Summary = fmt.Sprintf("In the last %s, usage shows no tenant that %s would have hit. "+
-			"It has only whole hours and days, so it can miss some.", past, inWords(l))
-		return
 	}
 	hit := plural(r.Total, "tenant")
 	if r.Hours > 0 {
 		hit += ", in " + plural(r.Hours, "hour")
 	}
-	r.Summary = fmt.Sprintf("In the last %s, %s would have hit at least %s.", past, inWords(l), hit)
+	switch {
+	case r.Total > 0:
+		r.Summary = fmt.Sprintf("In the last %s, %s would have hit at least %s.", past, inWords(l), hit)
+		if capped {
+			r.note("Usage cannot tell about the other tenants, because %s.", whyCapped)
+		}
+	case capped:
+		r.Summary = cannotTell(l, whyCapped).Summary
+	default:
+		r.Summary = fmt.Sprintf("In the last %s, usage shows no tenant that %s would have hit. "+
+			"It has only whole hours and days, so it can miss some.", past, inWords(l))
+	}
+	if len(r.Spared) > 0 {
+		r.Summary += fmt.Sprintf(" When raises and credits end, it would hit %s.",
+			plural(len(r.Spared), "further tenant"))
+	}
 }
 
 // noteGaps names the tenants and times that a search has not judged.
 func (r *Result) noteGaps(s *search, undecided int) {
 	if s.ownTerms > 0 {
-		r.note("This leaves out %s with an override, a raise or credits for this limit.", plural(s.ownTerms, "tenant"))
+		r.note("This leaves out %s with an override of this limit.", plural(s.ownTerms, "tenant"))
 	}
 	if s.firstDay > 0 {
 		r.note("There was no time to read earlier days.")

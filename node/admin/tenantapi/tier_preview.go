@@ -44,15 +44,23 @@ func (g *Group) previewQuery(c *api.Call) (*preview.Query, error) {
 	if err := g.checkTier(c, name, &body.Tier); err != nil {
 		return nil, err
 	}
+	all, err := g.catalogNow(c)
+	if err != nil {
+		return nil, err
+	}
 	doc := g.InForce()
-	tier := plan.NewCatalog(doc, 0).NewTier(doc, name, body.Conf(), 0)
+	var enforced *plan.Tier
+	if doc.Limits.Mode != conf.ModeShadow {
+		enforced = all.catalog.Tiers()[name]
+	}
+	tier := all.catalog.NewTier(doc, name, body.Conf(), 0)
 	names := tier.Names()
 	limit := cmp.Or(c.Query("limit_name"), names[0])
 	if !slices.Contains(names, limit) {
 		return nil, api.BadParameter("limit_name", "is not in the tier; "+conf.DidYouMean(limit, "limits", names))
 	}
 	return &preview.Query{
-		Tier: tier, Limit: limit, Routes: doc.Routes, Now: now, Deadline: now.Add(preview.ReadTime),
+		Tier: tier, Limit: limit, Enforced: enforced, Routes: doc.Routes, Now: now, Deadline: now.Add(preview.ReadTime),
 		PlanOf: func(tenant string) plan.Input { return g.Plan(tenant, "") },
 	}, nil
 }
@@ -62,7 +70,7 @@ func (g *Group) runPreview(ctx context.Context, q *preview.Query) (result *previ
 	if !g.Store.Configured() {
 		return preview.Run(ctx, q, g.Usage)
 	}
-	q.Deletions, err = g.Store.DeletionsSince(ctx, q.Since())
+	q.Deletions, err = g.Store.DeletionsSince(ctx, q.Now.Add(-preview.MaxLookBack))
 	if err != nil {
 		return nil, err
 	}
@@ -70,16 +78,20 @@ func (g *Group) runPreview(ctx context.Context, q *preview.Query) (result *previ
 	if err != nil {
 		return nil, err
 	}
-	ids := make([]string, len(result.Items))
-	for i, hit := range result.Items {
+	return result, errors.Join(g.addNames(ctx, result.Items), g.addNames(ctx, result.Spared))
+}
+
+func (g *Group) addNames(ctx context.Context, list []preview.Hit) error {
+	ids := make([]string, len(list))
+	for i, hit := range list {
 		ids[i] = hit.Tenant
 	}
 	customers, err := g.Store.Customers(ctx, ids)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for i, id := range ids {
-		result.Items[i].Name = cmp.Or(customers[id].At(q.Now).Name, g.Facts(id, "").TokenName)
+		list[i].Name = cmp.Or(customers[id].At(time.Now()).Name, g.Facts(id, "").TokenName)
 	}
-	return result, nil
+	return nil
 }

@@ -20,6 +20,7 @@ type TenantUsage struct {
 	TokenTier  string  `json:"token_tier,omitempty"` // in its newest token that names one
 	TierSource string  `json:"tier_source,omitempty"`
 	Limit      int64   `json:"limit"`
+	Overridden bool    `json:"overridden,omitempty"` // Limit is its own, or raised
 	Per        string  `json:"per"`
 	Used       int64   `json:"used"` // in the window, on the nodes that responded
 	UsedRatio  float64 `json:"used_ratio"`

@@ -23,7 +23,7 @@ func TestAChangeSaysWhatItChanges(t *testing.T) {
 	if out, _ := cli.Combined(t, "ban", "create", "192.0.2.0/24", "--for", "1h", "--reason", "test", "-c", u.Config); strings.Contains(out, "all addresses") || strings.Contains(out, "would have") {
 		t.Errorf("an ordinary ban: %s", out)
 	}
-	tells([]string{"This change affects 1 tenant.", "1 would be rate limited immediately."}, "tier", "set", "standard", "--requests", "2", "--dry-run")
+	tells([]string{"This change affects 1 active tenant.", "1 would be rate limited immediately."}, "tier", "set", "standard", "--requests", "2", "--dry-run")
 	if out, code := cli.Combined(t, "tier", "set", "standard", "--requests", "2", "--per", "1s", "--dry-run", "-c", u.Config); code != 0 || strings.Contains(out, "immediately") {
 		t.Errorf("the use of an hour is compared with the limit of a second: %s", out)
 	}

@@ -2,10 +2,12 @@ package ui
 
 import (
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 
 	"sluice/internal/issuer"
+	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/test/internal/browser"
 	"sluice/test/internal/cli"
@@ -34,7 +36,7 @@ func TestUIPreviewsAndTriesALimit(t *testing.T) {
 	browser.Picture(t, p, "tiers-shadow")
 
 	p.Click("Edit standard")
-	p.Sees("usage shows no tenant that 1000 an hour would have hit")
+	p.Sees("Usage cannot tell whom 1000 an hour would hit")
 	p.Fill("Requests", "9")
 	p.Sees("9 an hour would have hit at least 1 tenant")
 	p.Accessible()
@@ -65,14 +67,14 @@ func TestUIPreviewsAndTriesALimit(t *testing.T) {
 	p.Choose("Mode", "Shadow")
 	p.Fill("Requests", "55")
 	p.Click("Save")
-	p.Sees("55 per calendar month, for each user")
+	p.Sees("55 per hour, for each user")
 	cli.Says(t, 0, []string{`"mode": "shadow"`}, "tier", "get", "premium", "-o", "json", "-c", u.Config)
 
 	p.Click("Edit each of premium")
 	p.Choose("Mode", "Enforce")
 	p.Fill("Requests", "56")
 	p.Click("Save")
-	p.Sees("56 per calendar month, for each user")
+	p.Sees("56 per hour, for each user")
 	if out, _ := cli.Combined(t, "tier", "get", "premium", "-c", u.Config); strings.Contains(out, "shadow") {
 		t.Errorf("the limit is not enforced: %s", out)
 	}
@@ -88,6 +90,35 @@ func TestUIPreviewsAndTriesALimit(t *testing.T) {
 
 	visit(p, "/ui/routes/api")
 	p.Sees("3 per hour in shadow mode", "Shadow limits would have rejected", "Acme Inc")
+}
+
+func TestUIKeepsALimitThatAReloadHasAdded(t *testing.T) {
+	t.Parallel()
+	u := startUIWithSideLimits(t)
+	cli.Says(t, 0, nil, "tenant", "set", "acme", "--requests", "900", "-c", u.Config)
+	p := u.open(t, "/ui/tiers")
+	p.Click("Edit standard")
+	p.Fill("Requests", "9")
+	p.Sees("affects 1 active tenant", "leaves out 1 tenant")
+	out, _ := cli.Combined(t, "tier", "set", "standard", "--requests", "9", "--dry-run", "-c", u.Config)
+	if both := out + p.Text(); strings.Contains(both, "immediately") {
+		t.Errorf("a tenant with its own quota counts as limited: %s", both)
+	}
+
+	const added = "- {name: lower, by: subject, requests: 5, per: 1h, mode: shadow}\n      - {name: user"
+	text := string(must.Get(os.ReadFile(u.Config)))
+	testkit.WriteTemplate(t, u.Config, strings.Replace(text, "- {name: user", added, 1), nil)
+	cli.Says(t, 0, nil, "reload", "-c", u.Config)
+	p.Click("Save")
+	p.Sees("This tier has changed meanwhile")
+	p.Click("Cancel")
+	p.Sees("5 per hour, for each user")
+
+	visit(p, "/ui/tenants/acme")
+	p.Has("Edit user")
+	if browser.Eval[bool](p, `document.querySelector('[aria-label="Edit lower"]') !== null`) {
+		t.Error("the page offers a size for the trial of an enforced limit")
+	}
 }
 
 func TestUINamesAndFreesAUserWhoHitsTheLimit(t *testing.T) {

@@ -23,14 +23,14 @@ components:
         limit: {type: string}
         unit: {type: string, description: "Of the peaks. Absent: requests"}
         summary: {type: string, description: "The result as a sentence, or why usage cannot tell."}
-        days: {type: integer, description: "How many days of usage were read. 0: usage cannot tell."}
+        days: {type: integer, description: "How many days of usage were read. 0: none was of use."}
         total: {type: integer, description: The number of tenants that the limit would have hit.}
         hours: {type: integer, description: "For a window of an hour: the number of clock hours in which it would have hit any tenant."}
         notes: {type: array, items: {type: string}, description: What the numbers leave out.}
         items:
           type: array
           description: The 100 tenants with the highest peaks.
-          items:
+          items: &hit
             type: object
             required: [tenant, windows, peak, peak_from]
             properties:
@@ -39,3 +39,5 @@ components:
               windows: {type: integer, description: The number of separate windows in which it used more than the limit.}
               peak: {type: number, description: The most that it used within one window.}
               peak_from: {type: string, format: date-time, description: The first hour of that use.}
+              spared_by: {enum: [a raise, credits], description: Only in spared.}
+        spared: {type: array, items: *hit, description: "Like items, for tenants above the limit that have a raise or credits for now. They are not in total."}

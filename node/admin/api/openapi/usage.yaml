@@ -277,6 +277,7 @@ components:
         per: {type: string, description: "The window, such as 1h; or day, week or month."}
         used: {type: integer, description: Used in the window.}
         used_ratio: {type: number}
+        overridden: {type: boolean, description: "The limit is the tenant's own or raised, and not that of its tier."}
         refused: {type: integer, description: Requests of the last hour that were rejected with 429.}
         last_seen: {type: string, format: date-time, description: "Absent: the tenant has sent no requests since the nodes started."}
         suspended: {type: string, description: "Why its requests are rejected; absent: the tenant is not suspended."}

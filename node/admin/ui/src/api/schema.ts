@@ -8277,6 +8277,8 @@ export interface components {
             limit: number;
             /** @description The name that an operator has set, or else the org_name of its tokens. */
             name?: string;
+            /** @description The limit is the tenant's own or raised, and not that of its tier. */
+            overridden?: boolean;
             /** @description The window, such as 1h; or day, week or month. */
             per: string;
             /** Format: date-time */
@@ -8372,7 +8374,7 @@ export interface components {
             window?: "sliding" | "fixed";
         };
         TierPreview: {
-            /** @description How many days of usage were read. 0: usage cannot tell. */
+            /** @description How many days of usage were read. 0: none was of use. */
             days: number;
             /** @description For a window of an hour: the number of clock hours in which it would have hit any tenant. */
             hours?: number;
@@ -8386,6 +8388,11 @@ export interface components {
                  * @description The first hour of that use.
                  */
                 peak_from: string;
+                /**
+                 * @description Only in spared.
+                 * @enum {unknown}
+                 */
+                spared_by?: "a raise" | "credits";
                 tenant: string;
                 /** @description The number of separate windows in which it used more than the limit. */
                 windows: number;
@@ -8393,6 +8400,25 @@ export interface components {
             limit: string;
             /** @description What the numbers leave out. */
             notes?: string[];
+            /** @description Like items, for tenants above the limit that have a raise or credits for now. They are not in total. */
+            spared?: {
+                name?: string;
+                /** @description The most that it used within one window. */
+                peak: number;
+                /**
+                 * Format: date-time
+                 * @description The first hour of that use.
+                 */
+                peak_from: string;
+                /**
+                 * @description Only in spared.
+                 * @enum {unknown}
+                 */
+                spared_by?: "a raise" | "credits";
+                tenant: string;
+                /** @description The number of separate windows in which it used more than the limit. */
+                windows: number;
+            }[];
             /** @description The result as a sentence, or why usage cannot tell. */
             summary: string;
             /** @description The number of tenants that the limit would have hit. */

@@ -18,6 +18,8 @@ interface SideLimitsProps {
 export function SideLimits({ id, tenant, limits, onDone }: SideLimitsProps) {
   const [editing, setEditing] = useState<Applied>();
   const inForce = limits.filter((l) => l.present.requests !== unlimited);
+  // The trial of an enforced limit takes the tenant's size of that one.
+  const isTrial = (l: Applied) => l.mode && limits.some((other) => !other.mode && windowWords(other.present.per) === windowWords(l.present.per));
   const done = () => {
     setEditing(undefined);
     onDone("Limit for each user updated");
@@ -35,7 +37,7 @@ export function SideLimits({ id, tenant, limits, onDone }: SideLimitsProps) {
                   <td>{l.name}{l.source === "tenant" && <small class="below">custom limit</small>}</td>
                   <td>{presentWords(l)}{l.by && " for each user"} {l.mode && <Badge state="info">Shadow</Badge>}</td>
                   <td class="tenant-action">
-                    {l.by && may("operator") && <button type="button" class="quiet" aria-label={`Edit ${l.name}`} onClick={() => setEditing(l)}>Edit</button>}
+                    {l.by && !isTrial(l) && may("operator") && <button type="button" class="quiet" aria-label={`Edit ${l.name}`} onClick={() => setEditing(l)}>Edit</button>}
                   </td>
                 </tr>
               ))}

@@ -22,9 +22,12 @@ export function Tiers() {
     setHasShadow(page.items.flatMap(limitsOf).some((l) => l.mode === "shadow"));
     return page;
   };
-  const done = (text: string) => {
+  const close = () => {
     setDoing(undefined);
-    setTurn(turn + 1);
+    setTurn(turn + 1); // also without a change, because saving may have found a newer tier
+  };
+  const done = (text: string) => {
+    close();
     toast(text);
   };
   const columns: Column<Tier>[] = [
@@ -58,9 +61,9 @@ export function Tiers() {
         empty={<Empty title="No tiers yet"><Command text="sluice tier set premium --requests 5000 --per 1h" /></Empty>}
       />
       <LimitHits mode="shadow" expected={hasShadow} />
-      {doing?.change && <ChangeTier tier={doing.change} onClose={() => setDoing(undefined)} onDone={done} />}
-      {doing?.limit && <ChangeTierLimit tier={doing.limit[0]} index={doing.limit[1]} onClose={() => setDoing(undefined)} onDone={done} />}
-      {doing?.remove && <RemoveTier tier={doing.remove} onClose={() => setDoing(undefined)} onDone={done} />}
+      {doing?.change && <ChangeTier tier={doing.change} onClose={close} onDone={done} />}
+      {doing?.limit && <ChangeTierLimit tier={doing.limit[0]} index={doing.limit[1]} onClose={close} onDone={done} />}
+      {doing?.remove && <RemoveTier tier={doing.remove} onClose={close} onDone={done} />}
     </div>
   );
 }
@@ -136,16 +139,16 @@ function Concerned({ tier, requests = Infinity }: { tier: string; requests: numb
       ok(api.GET("/api/v1/usage", { params: { query: { tier, limit: 1 } }, signal })),
       ok(api.GET("/api/v1/usage", { params: { query: { tier, sort: "-used", limit: 1000 } }, signal })),
     ]);
-    return { total: all.total, used: most.items.map((t) => t.used) };
+    return { total: all.total, least: most.next ? most.items.at(-1)?.used : undefined, used: most.items.filter((t) => !t.overridden).map((t) => t.used) };
   }, [tier]);
   return (
     <Loaded of={load} lines={1}>
-      {({ total, used }) => {
+      {({ total, least = -1, used }) => {
         const over = used.filter((n) => n >= requests).length;
         return (
           <div class={`tenant-preview ${over > 0 ? "bad" : ""}`} role="status">
-            <p>This change affects {exact(total)} {total === 1 ? "tenant" : "tenants"}.{" "}
-              {over > 0 && <strong>{exact(over)}{over === 1000 ? " or more" : ""} would be rate limited immediately.</strong>}</p>
+            <p>This change affects {exact(total)} active {total === 1 ? "tenant" : "tenants"}.{" "}
+              {over > 0 && <strong>{exact(over)}{least >= requests ? " or more" : ""} would be rate limited immediately.</strong>}</p>
           </div>
         );
       }}

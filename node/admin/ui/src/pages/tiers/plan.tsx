@@ -45,6 +45,10 @@ export function withWindow(limit: TierLimit, per: string): TierLimit {
 
 /** Replaces a tier, unless somebody else has changed it. One that needs no list of limits, and had none, gets none. */
 export async function saveTier(name: string, tier: Tier, limits: TierLimit[], notes: string | undefined): Promise<void> {
+  if (tier.source === "file") { // it has no revision that the API could compare
+    const now = await ok(api.GET("/api/v1/tiers/{name}", { params: { path: { name } } }));
+    if (JSON.stringify(limitsOf(now)) !== JSON.stringify(limitsOf(tier))) throw new Error("This tier has changed meanwhile. Close this dialog and open it again.");
+  }
   const header = tier.source === "api" ? { "If-Match": `"${tier.revision ?? 0}"` } : { "If-None-Match": "*" as const };
   const needsList = limits.length > 1 || limits.some((l) => l.name ?? l.overage);
   const body = tier.limits || needsList ? { limits } : limits[0];
@@ -65,6 +69,7 @@ export function ChangeTierLimit({ tier, index, onClose, onDone }: ChangeLimitPro
   const was = limits[index];
   const [unit, setUnit] = useState(was?.unit ?? "");
   const [typed, setTyped] = useState<Record<string, string>>();
+  const [chosenPer, setChosenPer] = useState<string>();
   const name = tier.name ?? "";
   const at = `#/limits/${index}`;
   const replace = async (next: TierLimit[]) => {
@@ -86,11 +91,12 @@ export function ChangeTierLimit({ tier, index, onClose, onDone }: ChangeLimitPro
       overage: values.overage ? amountIn(values.overage) : undefined,
     };
   };
-  const draft = typed ? draftOf(() => changed(typed)) : was;
   // A field that this kind of limit lacks stays while it has a value, so that saving drops nothing unseen.
   const now = typed ?? was ?? {};
   const perUser = now.by === "subject";
   const shadow = now.mode === "shadow";
+  const per = chosenPer ?? (was ?? (perUser || shadow ? quotaOf(tier) : { per: "month" })).per ?? "1h";
+  const draft = typed ? draftOf(() => changed({ ...typed, per })) : was;
   return (
     <Dialog title={was ? `Edit ${was.name ?? "quota"} of ${name}` : `Add a limit to ${name}`} onClose={onClose}>
       <Form submit="Save" onSubmit={(values) => replace([changed(values)])} onInput={setTyped} onCancel={onClose}>
@@ -100,7 +106,8 @@ export function ChangeTierLimit({ tier, index, onClose, onDone }: ChangeLimitPro
           <Field label="Unit" name="unit" pointer={`${at}/unit`} value={was?.unit} onInput={(text) => setUnit(text.trim())}
             help="The unit of the routes' cost, such as USD or tokens. Leave blank to count requests." />
         )}
-        <LimitFields pointer={at} limit={was ?? { per: "month" }} unit={unit || undefined} budget={unit !== ""} required />
+        <LimitFields pointer={at} limit={{ ...was, per }} unit={unit || undefined} budget={unit !== ""} required
+          onInput={(l) => setChosenPer(l.per === per ? chosenPer : l.per)} />
         {index > 0 && (!perUser || now.routes) && <Field label="Routes" name="routes" type="area" pointer={`${at}/routes`} value={was?.routes?.join("\n")} help="One route name per line. The routes share this limit. Leave blank for all routes." />}
         {(!(perUser || shadow) || now.overage) && (
           <Field label="Overage" name="overage" pointer={`${at}/overage`} value={was?.overage}

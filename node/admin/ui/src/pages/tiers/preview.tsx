@@ -53,19 +53,20 @@ export function PastHits({ tier, limits, index }: { tier: string; limits: TierLi
   );
 }
 
-function Hits({ of: { summary, total, items, unit, notes } }: { of: Schema<"TierPreview"> }) {
+function Hits({ of: { summary, total, items: counted, spared = [], unit, notes } }: { of: Schema<"TierPreview"> }) {
   const [all, setAll] = useState(false);
+  const items = [...counted, ...spared];
   const shown = all ? items : items.slice(0, firstTenants);
   return (
-    <div class={`tenant-preview ${total > 0 ? "bad" : ""}`}>
+    <div class={`tenant-preview ${items.length > 0 ? "bad" : ""}`}>
       <p role="status">{summary}</p>
-      {total > 0 && (
+      {items.length > 0 && (
         <table class="tenant-lines">
           <thead><tr><th scope="col">Tenant</th><th scope="col" class="number">Times</th><th scope="col" class="number">Peak</th><th scope="col" class="minor">Peak from</th></tr></thead>
           <tbody>
             {shown.map((hit) => (
               <tr key={hit.tenant}>
-                <td><Name title={hit.tenant}>{hit.name ?? hit.tenant}</Name></td>
+                <td><Name title={hit.tenant}>{hit.name ?? hit.tenant}</Name>{hit.spared_by && <small class="below">has {hit.spared_by} for now</small>}</td>
                 <td class="number">{exact(hit.windows)}</td>
                 <td class="number">{exact(hit.peak, 9)} {unit}</td>
                 <td class="minor"><Time at={hit.peak_from} as="minute" /></td>
@@ -74,7 +75,7 @@ function Hits({ of: { summary, total, items, unit, notes } }: { of: Schema<"Tier
           </tbody>
         </table>
       )}
-      {shown.length < items.length && <button type="button" class="quiet" onClick={() => setAll(true)}>Show {items.length < total ? "the largest" : "all"} {items.length}</button>}
+      {shown.length < items.length && <button type="button" class="quiet" onClick={() => setAll(true)}>Show {counted.length < total ? "the largest" : "all"} {items.length}</button>}
       {notes && <p><small>{notes.join(" ")}</small></p>}
     </div>
   );
