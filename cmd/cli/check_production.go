@@ -233,7 +233,7 @@ func serviceGaps(d *conf.Document) []gap {
 }
 
 // capacityGaps are about the services that tenants share. A service for uploads should have no capacity. Of those with
-// the same upstreams, only the one with the most routes needs it, because the others lead requests past its queue.
+// the same upstreams, only one needs it: probably that with the most routes, but the gap names them all.
 func capacityGaps(d *conf.Document) (gaps []gap) {
 	sharedRoutes := map[string]int{} // by service
 	for _, r := range d.Routes {
@@ -253,13 +253,20 @@ func capacityGaps(d *conf.Document) (gaps []gap) {
 	}
 	names := slices.Sorted(maps.Keys(sharedRoutes))
 	slices.SortStableFunc(names, func(a, b string) int { return sharedRoutes[b] - sharedRoutes[a] })
+	groups := map[string][]string{} // by upstreams
 	for _, name := range names {
-		if s, known := d.Services[name]; known && !queued[s.UpstreamsKey()] {
-			queued[s.UpstreamsKey()] = true
-			gaps = append(gaps, optional(conf.ServicePath(name),
-				"One tenant's slow calls can stall all others. Write how many requests a replica handles at once.",
-				"capacity: {per_replica: 40, wait: 1m}"))
+		s := d.Services[name]
+		if key := s.UpstreamsKey(); !queued[key] {
+			groups[key] = append(groups[key], name)
 		}
+	}
+	for _, group := range groups {
+		reason := "One tenant's slow calls can stall all others. Write how many requests a replica handles at once."
+		if len(group) > 1 {
+			reason += fmt.Sprintf(" Set it once for the same upstreams, on the service of your API: %.300s.",
+				strings.Join(group, " or "))
+		}
+		gaps = append(gaps, optional(conf.ServicePath(group[0]), reason, "capacity: {per_replica: 40, wait: 1m}"))
 	}
 	return gaps
 }

@@ -216,6 +216,21 @@ routes:
 	}
 }
 
+func TestCheckProductionNamesAllServicesThatCouldHaveTheCapacity(t *testing.T) {
+	result, _ := checkProduction(t, mapping(t, `
+services: {items: {upstreams: ["http://127.0.0.1:8000"]}, aux: {upstreams: ["http://127.0.0.1:8000"]}}
+routes: [{path: /*, service: items, auth: none}, {path: /health, service: aux, auth: none, cost: 0}]`))
+	var reasons []string
+	for _, g := range result.Missing {
+		if strings.HasPrefix(g.Add[0], "capacity:") {
+			reasons = append(reasons, g.Reason)
+		}
+	}
+	if len(reasons) != 1 || !strings.Contains(reasons[0], "aux or items") {
+		t.Errorf("got %q, want one suggestion that names both services", reasons)
+	}
+}
+
 // 0.5.0 found such a file ready.
 func TestAdviceOnMCPDoesNotFailTheCheckForProduction(t *testing.T) {
 	file := mapping(t, `
