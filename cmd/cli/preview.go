@@ -14,6 +14,7 @@ import (
 	"sluice/node/admin/banapi"
 	"sluice/node/admin/usageapi"
 	"sluice/tenant/preview"
+	"sluice/tenant/store"
 )
 
 // previewer prints the effect that a change of a ban or a tier would have, as the admin UI shows it.
@@ -56,11 +57,12 @@ func previewBan(ctx context.Context, t *Target, w io.Writer, target string) erro
 	return nil
 }
 
-// previewTier returns the previewer of a tier whose first limit becomes quota.
-func previewTier(quota members) previewer {
+// previewTier returns the previewer of a tier whose first limit changes from was to quota.
+func previewTier(quota members, was store.Limit) previewer {
 	requests, _ := membersOf(quota)["requests"].(float64)
 	per, _ := membersOf(quota)["per"].(string)
 	window, _ := conf.ParsePeriod(cmp.Or(per, "1h")) // the dry run has checked it
+	resized := int64(requests) != was.Requests
 	return func(ctx context.Context, t *Target, w io.Writer, tier string) error {
 		tenants, err := listAll[usageapi.TenantUsage](ctx, t, withQuery("/api/v1/usage", "tier", tier))
 		if err != nil {
@@ -73,7 +75,7 @@ func previewTier(quota members) previewer {
 			return u.Overridden || counted != window || float64(u.Used) < requests
 		})
 		fmt.Fprintf(w, "This change affects %s.\n", affected)
-		if requests > 0 && len(over) > 0 {
+		if resized && requests > 0 && len(over) > 0 {
 			fmt.Fprintf(w, "%d would be rate limited immediately.\n", len(over))
 		}
 		return nil

@@ -76,7 +76,7 @@ func tierSet(a view[tenantapi.Tier]) *cobra.Command {
 		if err := a.show(cmd, http.MethodPut, path, body, unlessChanged(now.Revision)...); err != nil {
 			return err
 		}
-		a.preview(cmd, previewTier(limits[0]), args[0])
+		a.preview(cmd, previewTier(limits[0], now.Limit), args[0])
 		if len(patch) > 0 {
 			a.preview(cmd, previewLimit(body, textOf(cmd, "limit")), args[0])
 		}

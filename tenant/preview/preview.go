@@ -85,8 +85,9 @@ func (q *Query) limitIn(in plan.Input) (l *plan.Limit, found bool) {
 func (q *Query) isCapped(l *plan.Limit) bool {
 	return slices.ContainsFunc(plan.Input{Tier: q.Enforced}.TierLimits(), func(enforced plan.Limit) bool {
 		sameRoutes := len(enforced.Routes) == 0 || slices.Equal(enforced.Routes, l.Routes)
-		sameCount := enforced.OfTier.Unit == l.OfTier.Unit && enforced.OfTier.Per == l.OfTier.Per
-		return sameRoutes && sameCount && sizeOf(&enforced) <= sizeOf(l)
+		sameUnit := enforced.OfTier.Unit == l.OfTier.Unit
+		windows := math.Ceil(l.OfTier.Per.Std().Seconds() / enforced.OfTier.Per.Std().Seconds())
+		return sameRoutes && sameUnit && windows*sizeOf(&enforced) <= sizeOf(l)
 	})
 }
 

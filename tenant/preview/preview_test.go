@@ -148,7 +148,7 @@ func TestALimitHitsOnlyWhomItApplies(t *testing.T) {
 		},
 		"other terms": {
 			limit: hourly, hits: "elsewhere:1:400 prepaid:1:400credits raised:1:400a raise",
-			says: "at least 1 tenant, in 1 hour. When raises and credits end, it would hit 2 further tenants.",
+			says: "at least 1 tenant, in 1 hour. It would hit 2 further tenants when raises and credits end.",
 			cells: []usage.Cell{
 				served("own", noon, 400), served("raised", noon, 400), served("prepaid", noon, 400), served("", noon, 400),
 				served("premium", noon, 400), served("deleted", noon, 400), served("elsewhere", noon, 400),
@@ -234,6 +234,7 @@ func TestUsageCannotTellAboveTheEnforcedLimit(t *testing.T) {
 	d.add(t, served("a", november(10, 1), 200))
 	for enforced, says := range map[string]string{
 		"requests: 200, per: 1h": "cannot tell", hourly: "cannot tell", "requests: 301, per: 1h": "shows no tenant",
+		"requests: 150, per: 30m": "cannot tell", "requests: 151, per: 30m": "shows no tenant",
 		hourly + ", overage: 1": "shows no tenant", hourly + ", mode: shadow": "shows no tenant",
 	} {
 		q := queryOf(t, hourly, "")

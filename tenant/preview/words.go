@@ -15,11 +15,12 @@ func cannotTell(l *plan.Limit, why string) *Result {
 }
 
 func (r *Result) summarize(l *plan.Limit, capped bool) {
-	const whyCapped = "it lacks the requests that today's limit has rejected"
+	const whyCapped = "it lacks any requests that today's limit may have rejected"
 	past := "day"
 	if r.Days > 1 {
 		past = plural(r.Days, "day")
 	}
+	noun := "tenant"
 	hit := plural(r.Total, "tenant")
 	if r.Hours > 0 {
 		hit += ", in " + plural(r.Hours, "hour")
@@ -27,18 +28,21 @@ func (r *Result) summarize(l *plan.Limit, capped bool) {
 	switch {
 	case r.Total > 0:
 		r.Summary = fmt.Sprintf("In the last %s, %s would have hit at least %s.", past, inWords(l), hit)
+		noun = "further tenant"
 		if capped {
 			r.note("Usage cannot tell about the other tenants, because %s.", whyCapped)
 		}
 	case capped:
 		r.Summary = cannotTell(l, whyCapped).Summary
+	case len(r.Spared) > 0:
+		r.Summary = fmt.Sprintf("In the last %s, usage shows only tenants with a raise or credits above %s.",
+			past, inWords(l))
 	default:
 		r.Summary = fmt.Sprintf("In the last %s, usage shows no tenant that %s would have hit. "+
 			"It has only whole hours and days, so it can miss some.", past, inWords(l))
 	}
 	if len(r.Spared) > 0 {
-		r.Summary += fmt.Sprintf(" When raises and credits end, it would hit %s.",
-			plural(len(r.Spared), "further tenant"))
+		r.Summary += fmt.Sprintf(" It would hit %s when raises and credits end.", plural(len(r.Spared), noun))
 	}
 }
 

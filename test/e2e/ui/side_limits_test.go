@@ -92,6 +92,23 @@ func TestUIPreviewsAndTriesALimit(t *testing.T) {
 	p.Sees("3 per hour in shadow mode", "Shadow limits would have rejected", "Acme Inc")
 }
 
+func TestAPreviewNamesATenantWithCredits(t *testing.T) {
+	t.Parallel()
+	u := startUIWith(t, strings.Replace(uiConfig, "requests: 1000,", "requests: 20,", 1))
+	cli.Says(t, 0, nil, "tenant", "credit", "create", "acme", "--limit", "tenant", "--amount", "1", "--reason", "gift",
+		"-c", u.Config)
+	set := []string{"tier", "set", "standard", "--requests", "9", "--dry-run", "-c", u.Config}
+	cli.Says(t, 0, []string{"only tenants with a raise or credits", "acme, which has credits for now"}, set...)
+	out, code := cli.Combined(t, append(set, "--limit", "trial", "--mode", "shadow")...)
+	if code != 0 || strings.Contains(out, "immediately") {
+		t.Errorf("a shadow limit should limit nobody: exit %d: %s", code, out)
+	}
+	p := u.open(t, "/ui/tiers")
+	p.Click("Edit standard")
+	p.Fill("Requests", "9")
+	p.Sees("has credits for now")
+}
+
 func TestUIKeepsALimitThatAReloadHasAdded(t *testing.T) {
 	t.Parallel()
 	u := startUIWithSideLimits(t)
