@@ -22,8 +22,8 @@ func (c *changeCase) isCall() bool { return c.line[0] <= 'Z' }
 // changesNoPolicy matches the calls and commands that only read, or that are about processes, files, sessions,
 // gossip keys, and changes that the database no longer has.
 var changesNoPolicy = regexp.MustCompile(`^GET |session|keys:(install|use|remove)$|losses:lift$|generations/|:test$|/check$|` +
-	`usage[: ](send|waiting)$|lost-change|` +
-	`(^| )(list|get|usage|status|test|check|match|account)$|^cluster |` +
+	`usage[: ](send|waiting)$|lost-change|/preview$|` +
+	`(^| )(list|get|usage|status|test|check|match|account|hits)$|^cluster |` +
 	`^(serve|init|config (import|export|audit)|ui|top|explain|version|manual|auth)( |$)`)
 
 // flagsWithoutSetting say how a change is made, or how its input is read.
@@ -71,6 +71,7 @@ var changeCases = []*changeCase{
 	{line: "tenant set org_3 --limit monthly", object: "tenants/org_3/limits/monthly", options: []string{
 		"--requests $n => requests", "--overage $n => overage",
 	}},
+	{line: "tenant set org_3 --limit user --unlimited", names: "tenants/org_3/limits/user/requests"},
 	{line: "tenant set org_3 --limit ai --budget $n.50", names: "tenants/org_3/limits/ai/budget"},
 	{line: "tenant raise $who --route llm --budget $n.75 --for 1h --reason r", names: "tenants/$tenants/route_raises/llm"},
 	{line: "tenant raise org_3 --limit monthly --requests $n --for 1h --reason r", names: "tenants/org_3/limit_raises/monthly"},
@@ -112,6 +113,8 @@ var changeCases = []*changeCase{
 		"--requests $n => requests", "--overage $n => overage", "--routes $route => routes",
 	}},
 	{line: "tier set plan --limit ai --budget $n.50 --unit USD", names: "tiers/plan/limits/2/budget"},
+	{line: "tier set plan --limit user --mode shadow", names: "tiers/plan/side_limits/0/mode"},
+	{line: "tier set plan --limit trial --by subject", names: "tiers/plan/side_limits/1/by"},
 	{line: "tier set plan --limit ai --remove", names: "tiers/plan/limits/2"},
 	{line: "tier delete $tiers", names: "tiers/$tiers", mayDoNothing: true},
 	{line: "PUT tiers/$word", input: `"requests": $n`, names: "tiers/$word"},
