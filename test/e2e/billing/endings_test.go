@@ -109,6 +109,9 @@ func TestEachEndingIsPaidAsTheGuideSays(t *testing.T) {
 			case <-x.ready:
 			case <-x.done:
 			}
+			if x.ending == "leaves" {
+				x.leave() // at once, because a client that has waited for some seconds gets a refund
+			}
 			begun = append(begun, x)
 		}
 		return begun
@@ -116,9 +119,7 @@ func TestEachEndingIsPaidAsTheGuideSays(t *testing.T) {
 	first := begin(s.Nodes, "expiry", "falls silent")
 	first = append(first, begin(s.Nodes, "succeeds", "refuses", "fails", "breaks", "is unreachable", "is rejected", "deadline")...)
 	for _, x := range begin(s.Nodes, "leaves", "suspension") {
-		if x.ending == "leaves" {
-			x.leave()
-		} else {
+		if x.ending == "suspension" {
 			testkit.NewClient(t, s.Nodes[0].AdminURL).Post("/api/v1/tenants/"+x.tenant+"/suspend",
 				testkit.Bearer(planToken), testkit.JSON(object{"reason": "unpaid"})).Want(http.StatusCreated)
 		}
