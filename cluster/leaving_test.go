@@ -30,7 +30,7 @@ func TestOnlyTheNodesThatKnewAMemberReportItsEnd(t *testing.T) {
 			old.kill()
 
 			late := s.add(2)
-			eventually(t, time.Minute, "the late node is told of it", func() bool { return late.knownAs(old).ID != 0 })
+			eventually(t, time.Minute, "the late node knows it", func() bool { return late.knownAs(old).ID != 0 })
 			time.Sleep(time.Minute)
 			if m := late.knownAs(old); m.ID != 0 {
 				t.Errorf("the late node lists it as %v, want it unlisted", m.State)

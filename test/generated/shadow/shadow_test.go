@@ -45,7 +45,7 @@ func play(t *testing.T, seed uint64) {
 	w.compareResponses(generateRequests(r, customers, tight))
 	w.compareResponses(generateRequests(r, customers, roomy))
 
-	// Until the nodes have taken over, a quota that is nearly used up may admit more, by chance.
+	// Until the nodes have taken over, a quota that is nearly used up may admit more, depending on timing.
 	w.with.redis.Kill()
 	w.without.redis.Kill()
 	w.compareResponses(generateRequests(r, customers, roomy))
@@ -79,7 +79,7 @@ var (
 	approximate = regexp.MustCompile(`(?i)(X-RateLimit-Remaining: |;r=)\d{6,}`)
 )
 
-// seen returns all that a customer sees of a response, without the values that differ by chance.
+// seen returns all that a customer sees of a response, without the values that differ between runs.
 func seen(r *testkit.Response) string {
 	var b strings.Builder
 	fmt.Fprintln(&b, r.Status)
@@ -118,7 +118,7 @@ func (w *twins) compareReport(requests []request) {
 		want[hitKey(r.customer.id, problem.Limits[0], r.user)]++
 	}
 	if len(want) == 0 {
-		w.t.Fatal("no limit on trial has rejected a request")
+		w.t.Fatal("no enforced copy of a shadow limit has rejected a request")
 	}
 	testkit.Eventually(w.t, testkit.Timeout, func() error {
 		var report struct {
