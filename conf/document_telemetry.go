@@ -42,6 +42,10 @@ type AccessLog struct {
 	// Total size of the files.
 	// Reason for the default: fits on a small disk.
 	MaxSize Size `yaml:"max_size" min:"1MiB" default:"10GiB"`
+
+	// Which of the health checks that sluice answers itself are logged: /healthz, /readyz and OPTIONS *.
+	// Reason for the default: no request is missing unless you choose so.
+	HealthChecks string `yaml:"health_checks" enum:"all|failed" default:"all"`
 }
 
 // SecurityLog is the stream of attacks and of what was done against them.

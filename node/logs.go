@@ -60,6 +60,7 @@ func openLogs(doc *conf.Document, version string, generation int, log *slog.Logg
 		}
 	}
 	l.access = telemetry.NewAccessLog(streams["access"], doc.Node.Name, generation, l.redactor)
+	l.access.OmitPassedChecks = access.HealthChecks == "failed"
 	l.security, l.payload = streams["security"], streams["payload"]
 	if l.traces, l.tracer, err = openTraces(doc, l.redactor, log); err != nil {
 		return nil, err

@@ -2,6 +2,7 @@ package telemetry
 
 import (
 	"bytes"
+	"net/http"
 
 	"sluice/telemetry/redact"
 )
@@ -9,6 +10,10 @@ import (
 // AccessLog writes one JSON line for each request.
 type AccessLog struct {
 	*Stream
+
+	// OmitPassedChecks leaves out the successful requests for which [IsHealthCheck] holds. Set it before the first Write.
+	OmitPassedChecks bool
+
 	encoders []paddedEncoder // one per shard, guarded by that shard's lock
 
 	node       string
@@ -24,7 +29,9 @@ type paddedEncoder struct {
 // NewAccessLog returns an access log that writes to s. node and generation are on every line, unless they are zero.
 // r removes secrets from paths, user agents and other texts; nil removes nothing.
 func NewAccessLog(s *Stream, node string, generation int, r *redact.Redactor) *AccessLog {
-	a := &AccessLog{s, make([]paddedEncoder, len(s.shards)), node, generation, r}
+	a := &AccessLog{
+		Stream: s, encoders: make([]paddedEncoder, len(s.shards)), node: node, generation: generation, redact: r,
+	}
 	for i := range a.encoders {
 		a.encoders[i].encoder = newEncoder(node, generation, r)
 	}
@@ -35,6 +42,9 @@ func NewAccessLog(s *Stream, node string, generation int, r *redact.Redactor) *A
 // no reference to r.
 func (a *AccessLog) Write(r *Record) {
 	if a.disabled() {
+		return
+	}
+	if a.OmitPassedChecks && r.Status < http.StatusMultipleChoices && IsHealthCheck(r.Origin, r.Path) {
 		return
 	}
 	i, b := a.begin()

@@ -361,3 +361,27 @@ func openAccessLog(o StreamOptions) (*AccessLog, error) {
 	}
 	return NewAccessLog(s, "", 0, nil), nil
 }
+
+func TestOnlyPassedHealthChecksAreOmitted(t *testing.T) {
+	for _, c := range []struct {
+		origin, path  string
+		status, lines int
+	}{
+		{"endpoint", "/readyz", 200, 0},
+		{"endpoint", "/healthz", 200, 0},
+		{"endpoint", "*", 204, 0},
+		{"endpoint", "/readyz", 503, 1},
+		{"endpoint", "/oauth2/session", 200, 1},
+		{"upstream", "/readyz", 200, 1},
+	} {
+		out := &memory{}
+		a := NewAccessLog(newStream(StreamOptions{}.withDefaults(), out), "", 0, nil)
+		a.OmitPassedChecks = true
+		stop := run(t, a)
+		a.Write(&Record{Origin: c.origin, Path: c.path, Status: c.status})
+		stop()
+		if out.count() != c.lines {
+			t.Errorf("%+v: %d lines", c, out.count())
+		}
+	}
+}

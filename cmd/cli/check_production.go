@@ -182,7 +182,7 @@ func operationGaps(d *conf.Document) (gaps []gap) {
 	if !d.Given("logs.access.file") && len(d.Logs.Outputs) == 0 {
 		gaps = append(gaps, required("logs",
 			"sluice logs cannot search standard output, and journald drops lines. In a container, write file: stdout.",
-			"access: {file: /var/log/sluice/access.log}"))
+			"access: {file: /var/log/sluice/access.log, health_checks: failed}"))
 	}
 	if len(d.Alerts.Webhooks)+len(d.Alerts.Alertmanagers)+len(d.Alerts.Email) == 0 {
 		gaps = append(gaps, optional("alerts", "Nobody is notified of alerts, unless Prometheus evaluates the rules.",

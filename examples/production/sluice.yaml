@@ -104,7 +104,7 @@ redis:
   timeout: "${REDIS_TIMEOUT}"
 
 logs:
-  access: {file: "${LOG_DIR}/access.log", keep: 14d}
+  access: {file: "${LOG_DIR}/access.log", keep: 14d, health_checks: failed}
   security: {file: "${LOG_DIR}/security.log"}
 alerts:
   # Beside the default rule for all routes together, so that requests to /health cannot hide that customers get 401.

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"sluice/internal/issuer"
+	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/test/internal/browser"
 	"sluice/test/internal/cli"
@@ -122,6 +124,28 @@ func (c *checkedCluster) cli(g *testkit.Gateway, args ...string) string {
 		c.t.Fatalf("sluice %v: exit %d: %s", args, code, out)
 	}
 	return out
+}
+
+func TestAccessLogLeavesOutOnlyPassedHealthChecks(t *testing.T) {
+	t.Parallel()
+	c := newCheckedCluster(t, 1, "> 50% over 10m")
+	g := c.nodes[0]
+	config := string(must.Get(os.ReadFile(g.Config)))
+	config = strings.Replace(config, "access: {", "access: {health_checks: failed, ", 1)
+	if err := os.WriteFile(g.Config, []byte(config), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	g.Start()
+	c.send(g)
+	client := testkit.NewClient(t, g.URL)
+	client.Get("/healthz", testkit.Header("Host", "own.example")).Want(200)
+	client.Get("/readyz/../items").Want(401)
+	client.Get("/items?/readyz", testkit.Header("User-Agent", "kube-probe/1.31")).Want(401)
+
+	testkit.Await(t, "the other 8 requests are logged", func() bool { return c.lines(g, "&health_checks=false") == 8 })
+	if n := c.lines(g, "&status=2xx"); n != 1 {
+		t.Errorf("%d successful requests are logged, want only the service's own /healthz", n)
+	}
 }
 
 // TestHealthChecksDoNotHideAnOutage: alerts leave health checks out, and the admin API does so when it is asked to.
