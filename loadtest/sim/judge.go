@@ -20,8 +20,8 @@ type leeway struct {
 	widen func(s *Simulation, k int, b *bound)
 }
 
-const faultBound = "During a fault or overload, the default keeps serving, up to twice the quota plus a node's share " +
-	"of it for each restart."
+const faultBound = "If a node, Redis or the network fails or is overloaded, sluice keeps serving, and can admit up " +
+	"to twice the quota. Each node that restarts meanwhile can add its *share*"
 
 // leeways are the excuses of the simulation's judge. They take effect in this order.
 var leeways = []leeway{
@@ -52,8 +52,9 @@ var leeways = []leeway{
 		},
 	},
 	{
-		excuse.Guide("default: shares add to an even split", "**In a split into equal halves,** each half may serve "+
-			"the whole quota by default, and the nodes' shares add to that: up to three times the quota in all."),
+		excuse.Guide("default: shares add to an even split", "The cluster splits into equal halves.",
+			"By default, each half may serve the whole quota, and each node its share as well: "+
+				"up to three times the quota in all."),
 		func(s *Simulation, k int, b *bound) {
 			if s.Available && b.inFault && s.splitNS > 0 && s.inWindow(s.splitNS) {
 				b.most = max(b.most, min(b.most+s.sharesInWindow(k), 3*s.limit(k)))

@@ -17,8 +17,8 @@ const (
 	remainingIsApproximate = "They may lag by a second, or three during a change, and count up to 1 % of the quota " +
 		"twice for each other node."
 	remainingIsNear = "Apart from that, they are within 5 % of the quota outside faults."
-	lostLeaseIsHeld = "If a node has lost its disk and is later removed or replaced, the default withholds its lease " +
-		"for about 25 s."
+	lostLeaseIsHeld = "If it has lost its disk, the lease is held for about 25 s again when you remove or replace " +
+		"the node."
 )
 
 // leeways is the second half of the ledger's excuses. They take effect in this order, after the losses.
@@ -78,8 +78,9 @@ var leeways = []leeway{
 		},
 	},
 	{
-		excuse.Guide("a costly request keeps the rest in an overload", "In an overload, a request that costs more "+
-			"than is left can also keep that rest from other nodes for a second."),
+		excuse.Guide("a costly request keeps the rest in an overload", "In an overload, a node has reserved the "+
+			"rest of the quota for a request that turns out to cost more.",
+			"Other nodes cannot use that rest for a second."),
 		func(x *exchange, b *bounds) {
 			tooCostly := x.a.served+x.a.rejected.cost > x.allowance()
 			if x.g.is(LateMessages) && tooCostly && x.a.justRejected(x.r.At) {
@@ -119,9 +120,9 @@ var leeways = []leeway{
 		},
 	},
 	{
-		excuse.Guide("default: shares of a lowered quota", "**After a quota was lowered,** a node without a copy of "+
-			"the count may serve its share during a fault, even to a tenant that has already used "+
-			"twice the new quota."),
+		excuse.Guide("default: shares of a lowered quota", "A fault follows a lowered quota.",
+			"A node that does not know the tenant's count may serve its share, even if the tenant has already used "+
+				"twice the new quota."),
 		func(x *exchange, b *bounds) {
 			if !x.g.strict && b.inFault && x.r.NoCopy {
 				const copies = 2

@@ -81,7 +81,7 @@ var losses = []loss{
 		tokens: func(g *ledger, a *account) int64 { return g.onePercent(a) * int64(len(g.change.Nodes)) },
 	},
 	{
-		Excuse:   excuse.Guide("default: a crash", "**A crash** forgets the node's last uses, about 1 % of a quota."),
+		Excuse:   excuse.Guide("default: a crash", "its unreported requests are forgotten, about 1 % of a quota."),
 		atChange: func(g *ledger, _ *account) bool { return !g.strict && g.is(crashes...) },
 		effect:   forgets, tokens: (*ledger).onePercent,
 	},
@@ -104,7 +104,7 @@ var losses = []loss{
 	},
 	{
 		Excuse: excuse.Guide("all disks are replaced", "If all data directories are replaced and no Redis has the "+
-			"counts, quotas start at zero, but [credits](plans.md#credits) do not."),
+			"counts, every tenant gets a fresh quota, but spent [credits](plans.md#credits) stay spent."),
 		atChange: (*ledger).forgetsAll,
 		effect:   forgetsAnew, tokens: allServed,
 		// The old nodes serve until they stop. A request counts only once, even if the row above has it, too.
