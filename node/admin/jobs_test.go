@@ -101,6 +101,10 @@ func TestARaiseOnARouteKeepsTheRestOfItsLimit(t *testing.T) {
 	if at := faults(t, send(t, s, "POST", path+"/raise", asOperator, raise("exprt"))); at != "#/route" {
 		t.Errorf("an unknown route: faults at %s", at)
 	}
+	dry := send(t, s, "PATCH", path+"?dry_run=true", asOperator, `{"route_raises":{"export":null}}`)
+	if dry.Code != 200 || strings.Contains(dry.Body.String(), "route_raises") {
+		t.Errorf("a dry run that ends the raise: %d %s; want 200 without the raise", dry.Code, dry.Body)
+	}
 	w := send(t, s, "PATCH", path, asOperator, `{"route_raises":{"export":null}}`)
 	stored, _ := s.deps.Store.Get(t.Context(), store.KindTenant, "acme")
 	kept, err := store.Parse[store.Tenant](stored)

@@ -100,13 +100,17 @@ var tenants = api.Stored[store.Tenant]{Kind: store.KindTenant, Read: readTenant}
 // readTenant returns the current tenant, without raises that have ended.
 func readTenant(_ *api.Call, o store.Object) (store.Tenant, error) {
 	t, err := store.Parse[store.Tenant](o)
+	dropEndedRaises(&t)
+	return t, err
+}
+
+func dropEndedRaises(t *store.Tenant) {
 	if t.Raise != nil && !t.Raise.Until.After(time.Now()) {
 		t.Raise = nil
 	}
 	hasEnded := func(_ string, r store.Raise) bool { return !r.Until.After(time.Now()) }
 	maps.DeleteFunc(t.RouteRaises, hasEnded)
 	maps.DeleteFunc(t.LimitRaises, hasEnded)
-	return t, err
 }
 
 func (g *Group) putTenant(c *api.Call, id string) error {
@@ -184,6 +188,7 @@ func (g *Group) writeTenant(c *api.Call, id string, match int64, status int, t *
 			return err
 		}
 		t.ID = id
+		dropEndedRaises(t)
 		return c.OK(t)
 	}
 	return tenants.Write(c, id, match, status, store.Body(*t))
