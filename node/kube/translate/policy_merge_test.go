@@ -49,6 +49,7 @@ func TestCallersMustPassOverridesAndDefaults(t *testing.T) {
 		{"overrides: {require: [a]}", "auth: none", "required [a] []"},
 		{"overrides: {require: [a]}", "require: [b]", "required [a b] []"},
 		{"overrides: {auth: none}", "tenants: [x]", "required [] [x]"},
+		{"auth: optional", "tenants: [x]", "required [] [x]"},
 		{"overrides: {tenants: [x, y]}", "tenants: [y, z]", "required [] [y]"},
 		{"overrides: {tenants: [x]}", "tenants: []", "required [] [x]"},
 		{"overrides: {tenants: [x]}", "tenants: [z]", "closed"},

@@ -37,8 +37,8 @@ func defaultsOf(byTarget [][]Object) Guard {
 			case p.Defaults == nil:
 			case p.Defaults.Auth == "none" && !replaced:
 				g = withoutCaller(g)
-			case needsCaller(*p.Defaults) && g.Auth == "none":
-				g.Auth = ""
+			case needsCaller(*p.Defaults):
+				g.Auth = "required" // unless the policy has its own
 			}
 			g = overlay(g, p.Defaults)
 		}
