@@ -103,6 +103,7 @@ func TestInvariant6_AnUpdateEqualsANewTranslation(t *testing.T) {
 		c := newCluster(t, surroundings)
 		if seed%4 == 3 {
 			c.file.Kubernetes.NamespaceMemory = 128 << 10 // which some routes exceed
+			c.settle()
 		}
 		other := New(c.file.Kubernetes, "system", c.tr.totalBytes)
 		for step := range 50 {
