@@ -28,7 +28,9 @@ func onLoopback(t *testing.T, o Options) *Node {
 	if o.Config.Secret == "" {
 		o.Config.Secret = secretOf(1)
 	}
-	o.Profile = func(c *memberlist.Config) { c.GossipInterval = 20 * time.Millisecond }
+	if o.Profile == nil {
+		o.Profile = func(c *memberlist.Config) { c.GossipInterval = 20 * time.Millisecond }
+	}
 	n, err := newNode(o)
 	if err != nil {
 		t.Fatal(err)

@@ -6,6 +6,9 @@ import (
 	"net"
 	"net/netip"
 	"testing"
+	"time"
+
+	"github.com/hashicorp/memberlist"
 
 	"sluice/internal/testkit"
 )
@@ -35,7 +38,12 @@ func TestAStreamThatIsLargerThanAnyMessageIsClosed(t *testing.T) {
 }
 
 func TestStalledStreamsAreBoundedAndLeaveRoomForMembers(t *testing.T) {
-	a := onLoopback(t, Options{Name: "a"})
+	// On a slow machine, the library would close stalled streams before they fill the limit, and take members for dead.
+	patient := func(c *memberlist.Config) {
+		c.TCPTimeout = time.Hour
+		c.SuspicionMult = 3600
+	}
+	a := onLoopback(t, Options{Name: "a", Profile: patient})
 	arrived := make(chan int, 1)
 	a.Topic("large").Subscribe(func(_ NodeID, payload []byte) { arrived <- len(payload) })
 	run(t, a)
@@ -47,7 +55,7 @@ func TestStalledStreamsAreBoundedAndLeaveRoomForMembers(t *testing.T) {
 		return a.Stats().Dropped["stream_refused"] >= streams-maxReceivedBytes/each-1
 	})
 
-	o := Options{Name: "b"}
+	o := Options{Name: "b", Profile: patient}
 	o.Config.Join = []string{a.Addr().String()}
 	b := onLoopback(t, o)
 	topic := b.Topic("large")

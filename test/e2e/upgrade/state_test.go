@@ -114,10 +114,13 @@ func TestLastConnectionsAskTheSuccessor(t *testing.T) {
 // fails or is repeated, and the next one uses a new connection.
 func TestClientsAreAskedToReconnect(t *testing.T) {
 	t.Parallel()
-	var served sync.Map // the names of the clients that have sent some requests
+	var served sync.Map // by the name of a client, the number of its latest request
+	var last sync.Map   // likewise, that of the request whose 410 makes it stop
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.RawQuery == "5" {
-			served.Store(r.UserAgent(), true)
+		number, _ := strconv.Atoi(r.URL.RawQuery) // the probe has none
+		served.Store(r.UserAgent(), number)
+		if end, ok := last.Load(r.UserAgent()); ok && number >= end.(int) {
+			w.WriteHeader(http.StatusGone)
 		}
 		fmt.Fprint(w, "ok")
 	}))
@@ -132,43 +135,70 @@ func TestClientsAreAskedToReconnect(t *testing.T) {
 		out  []byte
 		err  error
 	}
-	outcomes := make(chan outcome)
 	tries := map[string][]string{
-		"HTTP/1.1":          {"--http1.1", g.URL + "/x?[1-40]"},
-		"HTTP/1.1 over TLS": {"--http1.1", "https://" + secure + "/x?[1-40]"},
-		"HTTP/2":            {"--http2", "https://" + secure + "/x?[1-40]"},
+		"HTTP/1.1":          {"--http1.1", g.URL + "/x?[1-10000]"},
+		"HTTP/1.1 over TLS": {"--http1.1", "https://" + secure + "/x?[1-10000]"},
+		"HTTP/2":            {"--http2", "https://" + secure + "/x?[1-10000]"},
 	}
+	outcomes := make(chan outcome, len(tries))
 	for name, args := range tries {
 		go func() {
 			// curl sends ten requests a second.
 			args := append([]string{"--silent", "--show-error", "--verbose", "--insecure", "--fail", "--rate", "600/m",
-				"--user-agent", name, "--output", "/dev/null",
+				"--fail-early", "--user-agent", name, "--output", "/dev/null",
 				"--write-out", "code=%{http_code} new=%{num_connects}\n"}, args...)
-			out, err := exec.Command("curl", args...).CombinedOutput()
+			out, err := exec.CommandContext(t.Context(), "curl", args...).CombinedOutput()
 			outcomes <- outcome{name, out, err}
 		}()
 	}
 	for name := range tries {
-		testkit.Await(t, "some requests by "+name, func() bool {
+		testkit.Await(t, "a request by "+name, func() bool {
 			_, ok := served.Load(name)
 			return ok
 		})
 	}
-	gateways.Upgrade(t, g)
+	upgradeAndAwaitDrain(t, g)
+	for name, number := range served.Range {
+		last.Store(name, number.(int)+20)
+	}
 	for range tries {
 		o := <-outcomes
 		answers := regexp.MustCompile(`code=(\d+) new=(\d+)`).FindAllStringSubmatch(string(o.out), -1)
 		connections := 0
-		for _, a := range answers {
+		for i, a := range answers {
 			n, _ := strconv.Atoi(a[2])
 			connections += n
-			if a[1] != "200" {
-				t.Errorf("%s: status %s", o.name, a[1])
+			want := "200"
+			if i == len(answers)-1 {
+				want = "410"
+			}
+			if a[1] != want {
+				t.Errorf("%s: status %s, want %s", o.name, a[1], want)
 			}
 		}
-		if o.err != nil || len(answers) != 40 || connections != 2 || strings.Contains(string(o.out), "retry") {
+		if connections != 2 || strings.Contains(string(o.out), "retry") {
 			t.Errorf("%s: %v, %d answers on %d connections\n%s", o.name, o.err, len(answers), connections, o.out)
 		}
 	}
 	gateways.AwaitOneProcess(t, g)
+}
+
+// upgradeAndAwaitDrain upgrades a gateway, and returns when the old process asks a client to close its connection.
+func upgradeAndAwaitDrain(t *testing.T, g *testkit.Gateway) {
+	t.Helper()
+	probe := &http.Client{Transport: &http.Transport{MaxConnsPerHost: 1}}
+	defer probe.CloseIdleConnections()
+	isAskedToClose := func() bool {
+		resp, err := probe.Head(g.URL + "/x")
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp.Body.Close()
+		return resp.Close
+	}
+	if isAskedToClose() {
+		t.Fatal("the gateway closes a connection before the upgrade")
+	}
+	gateways.Upgrade(t, g)
+	testkit.Await(t, "the old process sends Connection: close", isAskedToClose)
 }
