@@ -1,4 +1,4 @@
-// Package tutorial runs the commands of docs/tutorial.md.
+// Package tutorial runs the commands of the pages that a reader follows step by step.
 package tutorial
 
 import (
@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
-	"sluice/test/internal/issuers"
 )
 
 // tutorialStep is a command of the tutorial, and the lines that it must print in this order.
@@ -24,24 +23,32 @@ type tutorialStep struct {
 // stepMark separates the outputs of the steps.
 const stepMark = "--- next step ---"
 
-// Follow runs the wanted commands as they are printed, but with free ports and with the test issuer in place of
-// Auth0.
+// Follow runs the wanted commands of docs/tutorial.md.
 func Follow(t *testing.T, wanted func(command string) bool) {
-	root := testkit.Root(t)
-	page, err := os.ReadFile(filepath.Join(root, "docs/tutorial.md"))
+	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs/tutorial.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
+	Run(t, string(page), nil, wanted)
+}
+
+// Run runs the wanted commands of a page in one shell and an empty folder, and compares their output with the page's.
+// They run as they are printed, but with free ports, and with the reader's values in place of the placeholders.
+func Run(t *testing.T, page string, placeholders map[string]string, wanted func(command string) bool) {
+	root := testkit.Root(t)
 	var replacements []string
 	for _, port := range []string{"8000", "8080", "8443", "9090", "7946"} {
 		_, free, _ := net.SplitHostPort(testkit.FreeAddr(t))
 		replacements = append(replacements, port, free)
 	}
-	printed := strings.NewReplacer(append(replacements, "https://YOUR-TENANT.eu.auth0.com/", issuers.Start(t).URL())...)
+	for placeholder, value := range placeholders {
+		replacements = append(replacements, placeholder, value)
+	}
+	printed := strings.NewReplacer(replacements...)
 
 	var steps []tutorialStep
 	script := "set -e -o pipefail\n"
-	for _, step := range readTutorial(t, printed.Replace(string(page))) {
+	for _, step := range readTutorial(t, printed.Replace(page)) {
 		if strings.HasPrefix(step.command, "sluice init ") {
 			// The only change to its file: free ports in place of the default ones.
 			step.command += "\nsed -i 's/:8080/:" + printed.Replace("8080") + "/' sluice.yaml"
@@ -92,6 +99,8 @@ func readTutorial(t *testing.T, page string) []tutorialStep {
 			steps = append(steps, tutorialStep{command: text})
 		case "console":
 			steps = append(steps, consoleSteps(text)...)
+		case "js":
+			// An Action runs at the issuer, and not in the reader's shell.
 		default:
 			t.Fatalf("the test cannot follow a block of %s", language)
 		}
