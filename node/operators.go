@@ -65,7 +65,7 @@ func (a *app) newAdminGroups(names *tenantref.Resolver) ([]api.Group, selfservic
 	checkLimit := func(l conf.Limit) error { _, err := limiter.Compile("limit", l); return err }
 	tenants := &tenantapi.Group{
 		InForce: a.inForce, Store: db, CheckLimit: checkLimit, RouteNames: a.gateway.Routes,
-		OfClient: a.gateway.TenantsOfClient, Plan: a.gateway.Plan, Hits: a.hits.Report,
+		OfClient: a.gateway.TenantsOfClient, Plan: a.gateway.Plan, Hits: a.hits.Report, NameOf: a.tenancy.NameOf,
 		KnownTenants: a.tenancy.Known, Facts: a.tenancy.Facts, TierOf: names.TierOf, Bypasses: a.bypasses, Bans: a.bans,
 	}
 	keys := &keyapi.Group{

@@ -15,6 +15,15 @@ func (t *Tenancy) KnownHere(id string) bool {
 	return !t.d.LastSeen.Last(id).IsZero() || t.d.Gateway.TenantClaims().Of(id) != auth.Claimed{}
 }
 
+// NameOf returns the name that an operator has given to a tenant, or else the name in its tokens, or "".
+func (t *Tenancy) NameOf(id string) string {
+	policies := t.d.Gateway.TenantPolicies()
+	if settings, _ := settingsOf(&policies, id); settings.Name != "" {
+		return settings.Name
+	}
+	return t.d.Gateway.TenantClaims().Of(id).Name.Value
+}
+
 // KnownInCluster implements [tenantref.Directory].
 func (t *Tenancy) KnownInCluster(ctx context.Context, id string) bool {
 	responses, _ := t.topic.Ask(ctx, &tenancyRequest{Knows: id})

@@ -21,8 +21,8 @@ const (
 	lookBack = 30 * 24 * time.Hour
 	// MaxLookBack is for windows of more than a week. It has a whole month, wherever that begins.
 	MaxLookBack = 62 * 24 * time.Hour
-	// maxListed is the number of tenants that a result names.
-	maxListed = 100
+	// DefaultTop is the number of tenants that a result names, unless the query has another.
+	DefaultTop = 100
 )
 
 // Usage is the usage that a node keeps.
@@ -39,6 +39,7 @@ type Query struct {
 	Limit    string     // the name of one of its limits
 	Enforced *plan.Tier // as it is now; nil: it is new, or rejects nothing
 	Routes   []conf.Route
+	Top      int // how many tenants each list of the result names; 0: DefaultTop
 
 	PlanOf    func(tenant string) plan.Input // as it is now
 	Deletions map[string][]time.Time         // of tenants, within MaxLookBack
@@ -58,6 +59,8 @@ type Result struct {
 	Items   []Hit    `json:"items"`            // the highest peaks first
 	Spared  []Hit    `json:"spared,omitempty"` // they would be hit later, and are not in Total
 	Notes   []string `json:"notes,omitempty"`
+
+	SparedTotal int `json:"spared_total,omitempty"` // of the spared tenants, listed or not
 }
 
 // Hit is a tenant that has used more than the limit.
@@ -159,25 +162,26 @@ func (s *search) result(l *plan.Limit) *Result {
 		return r
 	}
 	r.Total = len(r.Items)
+	r.SparedTotal = len(r.Spared)
 	if plan.Window(l.Present).Std() == time.Hour {
 		r.Hours = len(hours)
 	}
 	oldest := time.Unix(s.history.Days[s.firstDay].Hours[0], 0)
 	r.Days = max(1, int(math.Ceil(s.query.Now.Sub(oldest).Hours()/24)))
 	r.summarize(l, s.query.isCapped(l))
-	r.Items = highest(r.Items)
-	r.Spared = highest(r.Spared)
+	r.Items = s.query.highest(r.Items)
+	r.Spared = s.query.highest(r.Spared)
 	r.noteGaps(s, undecided)
 	r.noteTerms(l)
 	return r
 }
 
 // highest returns the hits that a result lists.
-func highest(hits []Hit) []Hit {
+func (q *Query) highest(hits []Hit) []Hit {
 	slices.SortFunc(hits, func(a, b Hit) int {
 		return cmp.Or(cmp.Compare(b.Peak, a.Peak), cmp.Compare(a.Tenant, b.Tenant))
 	})
-	return hits[:min(len(hits), maxListed)]
+	return hits[:min(len(hits), cmp.Or(q.Top, DefaultTop))]
 }
 
 func hitOf(t *tenant, v verdict, u conf.Unit) Hit {

@@ -117,3 +117,13 @@ func NotNil[T any](list []T) []T {
 
 // Sortable formats a time as text that sorts by time.
 func Sortable(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
+
+// MaxPreviewTop is the largest number of callers that a preview lists.
+const MaxPreviewTop = 10_000
+
+// PreviewTop returns the parameter top, which is the number of callers that a preview lists.
+func (c *Call) PreviewTop(otherwise int) (int, error) {
+	var faults Faults
+	top := faults.WholeNumber(c.R.URL.Query(), "top", otherwise, 1, MaxPreviewTop)
+	return top, faults.Err()
+}

@@ -3,6 +3,7 @@ package banapi
 import (
 	"cmp"
 	"maps"
+	"math"
 	"net/url"
 	"slices"
 	"strings"
@@ -48,6 +49,8 @@ type Preview struct {
 	Self bool `json:"self"`
 	*logapi.Summary
 	Hit map[string][]logapi.TalliedItem `json:"hit"` // by dimension, the top callers whose good requests it would block
+
+	HitTotal map[string]int `json:"hit_total"` // by dimension, the number of such callers, listed or not
 }
 
 // previewBan counts the recent requests that a ban would have refused: those that were refused anyway, and good
@@ -65,24 +68,32 @@ func (g *Group) previewBan(c *api.Call) error {
 			return api.BadParameter("window", "is not how long, from 1s to 24h, such as 15m")
 		}
 	}
+	top, err := c.PreviewTop(previewTop)
+	if err != nil {
+		return err
+	}
 	now := time.Now()
 	by := []string{"tenant", "subject", "key", "address"}
-	q := logapi.CountQuery{By: by, StepMS: logapi.StepFor(window).Milliseconds()}
+	q := logapi.CountQuery{By: by, Order: "good", StepMS: logapi.StepFor(window).Milliseconds()}
 	conditions := url.Values{}
 	for _, part := range t.Parts() {
 		conditions.Set(part.Kind.String(), part.Value) // each kind of target is also a log search parameter
 	}
-	p := Preview{Target: t.String(), Self: t.Contains(c.From), Hit: map[string][]logapi.TalliedItem{}}
-	since, top := now.Add(-window), 2*logapi.SliceValues
-	p.Summary = logapi.CountNodes(c.R.Context(), g.LogNodes(), conditions, q, since, now, top, logapi.CountTime)
+	p := Preview{
+		Target: t.String(), Self: t.Contains(c.From), Hit: map[string][]logapi.TalliedItem{}, HitTotal: map[string]int{},
+	}
+	since := now.Add(-window)
+	p.Summary = logapi.CountNodes(c.R.Context(), g.LogNodes(), conditions, q, since, now, math.MaxInt, logapi.CountTime)
 	for name, items := range p.By {
 		items = slices.DeleteFunc(items, func(i logapi.TalliedItem) bool { return i.Good == 0 })
 		slices.SortFunc(items, func(a, b logapi.TalliedItem) int {
 			return cmp.Or(cmp.Compare(b.Good, a.Good), strings.Compare(a.Value, b.Value))
 		})
-		p.Hit[name] = items[:min(len(items), previewTop)]
+		p.Hit[name] = items[:min(len(items), top)]
+		p.HitTotal[name] = len(items)
 	}
 	p.By = map[string][]logapi.TalliedItem{}
+	p.ByTotal = nil
 	return c.OK(p)
 }
 
@@ -113,10 +124,12 @@ func (g *Group) showBan(kind string, lists ...bans.List) api.Handler {
 // first.
 func (g *Group) listSuspects(c *api.Call) error {
 	items, missing := g.Cluster.Suspects(c.R.Context())
+	items = mergeSuspects(items)
 	return c.OK(struct {
 		Items   []Suspect `json:"items"`
+		Total   int       `json:"total"`
 		Missing []string  `json:"missing"`
-	}{mergeSuspects(items), api.NotNil(missing)})
+	}{items[:min(len(items), maxSuspects)], len(items), api.NotNil(missing)})
 }
 
 // maxSuspects limits the list.
@@ -142,5 +155,5 @@ func mergeSuspects(items []Suspect) []Suspect {
 			strings.Compare(a.Target, b.Target), strings.Compare(a.Rule, b.Rule),
 		)
 	})
-	return out[:min(len(out), maxSuspects)]
+	return out
 }

@@ -138,6 +138,9 @@ type LiveTraffic struct {
 	Total   Traffic   `json:"total"`
 	Routes  []Traffic `json:"routes"`
 	Tenants []Traffic `json:"tenants"`
+
+	MoreRoutes  int `json:"more_routes,omitempty"` // the number of routes that the parameter top has left out
+	MoreTenants int `json:"more_tenants,omitempty"`
 }
 
 // liveReport returns the traffic that the parameters select.
@@ -188,6 +191,8 @@ func liveOf(w Window, top int) LiveTraffic {
 		}
 	}
 	a.Total = traffic("", total, w.Report.Covered)
+	a.MoreRoutes = max(0, len(a.Routes)-top)
+	a.MoreTenants = max(0, len(a.Tenants)-top)
 	for _, list := range []*[]Traffic{&a.Routes, &a.Tenants} {
 		slices.SortFunc(*list, func(x, y Traffic) int {
 			return cmp.Or(cmp.Compare(y.Requests, x.Requests), cmp.Compare(x.Name, y.Name))

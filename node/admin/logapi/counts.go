@@ -77,6 +77,8 @@ type Counts struct {
 	Steps counts[int64]             `json:"steps"` // by their start in Unix milliseconds
 	By    map[string]counts[string] `json:"by"`    // by dimension, then by value; only the top values
 	First int64                     `json:"first"` // time of the oldest line, in Unix milliseconds
+
+	Cut map[string]bool `json:"cut"` // by dimension, whether By lacks values; 0.7.0 does not send it
 }
 
 // counts has the number of requests by their time, or by the values of a dimension.
@@ -91,7 +93,7 @@ func (c counts[K]) at(key K) *OutcomeCounts {
 }
 
 func newLogCounts() Counts {
-	return Counts{Steps: counts[int64]{}, By: map[string]counts[string]{}}
+	return Counts{Steps: counts[int64]{}, By: map[string]counts[string]{}, Cut: map[string]bool{}}
 }
 
 func (c *Counts) add(more *Counts) {
@@ -105,6 +107,8 @@ func (c *Counts) add(more *Counts) {
 		for value, n := range values {
 			c.By[name].at(value).add(n)
 		}
+		mayBeCut := more.Cut == nil && len(values) >= SliceValues
+		c.Cut[name] = c.Cut[name] || more.Cut[name] || mayBeCut
 	}
 	c.First = cmp.Or(more.First, c.First)
 }
@@ -215,6 +219,7 @@ func (c *counter) address(text []byte) addressLocation {
 func (c *counter) counts() *Counts {
 	for name, values := range c.result.By {
 		c.result.By[name] = largest(values, c.order)
+		c.result.Cut[name] = len(c.result.By[name]) < len(values)
 	}
 	return &c.result
 }

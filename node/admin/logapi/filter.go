@@ -1,6 +1,8 @@
 package logapi
 
 import (
+	"bytes"
+	"cmp"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -28,12 +30,14 @@ type lineFilter struct {
 	kind       string      // one of Outcomes, or refused, suspect or hostile
 	rule       int
 	noChecks   bool // health checks do not match
+	noAudit    bool // operators' changes do not match
 	geoIP      GeoIP
 }
 
 // filterLines adds the conditions to q that [segment.Query] does not have.
 func filterLines(q *segment.Query, v url.Values, geoIP GeoIP, fault func(parameter, detail string)) {
 	f := &lineFilter{geoIP: geoIP, noChecks: api.NoHealthChecks(v)}
+	f.noAudit = !api.IsTrue(cmp.Or(v.Get("audit"), "true"))
 	for _, kind := range lineTargets {
 		if text := v.Get(kind.String()); text != "" {
 			target, err := bans.NewTarget(kind, text)
@@ -50,12 +54,12 @@ func filterLines(q *segment.Query, v url.Values, geoIP GeoIP, fault func(paramet
 	f.kind = v.Get("kind")
 	switch {
 	case f.kind == "", f.kind == anyRefused, f.kind == anySuspect, f.kind == anyHostile, slices.Contains(Outcomes, f.kind):
-	case slices.Contains(eventKinds, f.kind):
+	case slices.Contains(EventKinds, f.kind):
 		q.Texts = append(q.Texts, `"kind":"`+f.kind+`"`)
 		f.kind = ""
 	default:
 		fault("kind", "is not one of "+strings.Join(Outcomes, ", ")+", "+anySuspect+", "+anyHostile+" or "+anyRefused+
-			"; and, in the security log, not one of "+strings.Join(eventKinds, ", "))
+			"; and, in the security log, not one of "+strings.Join(EventKinds, ", "))
 	}
 	if text := v.Get("rule"); text != "" {
 		var err error
@@ -65,7 +69,7 @@ func filterLines(q *segment.Query, v url.Values, geoIP GeoIP, fault func(paramet
 		}
 		q.Texts = append(q.Texts, text)
 	}
-	if len(f.targets) > 0 || f.kind != "" || f.rule > 0 || f.noChecks {
+	if len(f.targets) > 0 || f.kind != "" || f.rule > 0 || f.noChecks || f.noAudit {
 		q.Where = f.matches
 	}
 }
@@ -83,6 +87,8 @@ func (f *lineFilter) matches(line []byte) bool {
 	l := readFields(line)
 	switch {
 	case f.noChecks && telemetry.IsHealthCheck(string(l.origin), string(l.path)):
+		return false
+	case f.noAudit && bytes.Contains(line, []byte(`"kind":"audit"`)): // quotes in a client's text are escaped
 		return false
 	case f.kind != "" && !isOf(&l, f.kind):
 		return false
@@ -144,7 +150,7 @@ func isOf(l *logFields, name string) bool {
 
 func isRefused(kind int) bool { return kind >= outcomeAuth }
 
-// eventKinds are the kinds of lines in the security log.
-var eventKinds = []string{
+// EventKinds are the kinds of lines in the security log.
+var EventKinds = []string{
 	"audit", "ban", "ban_made", "ban_over", "detector", "validation", "waf", "waf_response", "connection",
 }

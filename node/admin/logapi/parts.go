@@ -16,6 +16,8 @@ type UsageParts struct {
 	By      []string    `json:"by"`
 	Parts   []UsagePart `json:"parts"` // the largest first
 	Missing []string    `json:"missing"`
+
+	MoreParts int `json:"more_parts,omitempty"` // the number of smaller parts that are left out
 }
 
 // UsagePart has the requests with the same values of the requested properties.
@@ -47,6 +49,7 @@ func CountParts(ctx context.Context, nodes []Node, tenant string, by []string, s
 	}
 	slices.Sort(u.Missing)
 	u.Parts = all.largest(maxParts)
+	u.MoreParts = len(all) - len(u.Parts)
 	return u, ctx.Err()
 }
 

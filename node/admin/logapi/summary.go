@@ -47,6 +47,9 @@ type Summary struct {
 	Total    Tally                    `json:"total"`
 	Steps    []TallyStep              `json:"steps"`
 	By       map[string][]TalliedItem `json:"by"`
+
+	ByTotal map[string]int `json:"by_total,omitempty"` // by dimension, the number of values, listed or not
+	Cut     []string       `json:"cut,omitempty"`      // dimensions of which a node has reported only its top values
 }
 
 // TallyStep has the counts of one step in time.
@@ -109,7 +112,7 @@ func CountNodes(
 	s := &Summary{
 		Since: since.UTC(), Until: until.UTC(), Seconds: float64(q.StepMS) / 1000, Complete: true,
 		Nodes: []string{}, Missing: []string{},
-		Steps: []TallyStep{}, By: map[string][]TalliedItem{},
+		Steps: []TallyStep{}, By: map[string][]TalliedItem{}, ByTotal: map[string]int{},
 	}
 	all, query := newLogCounts(), Query{Log: "access", Conditions: conditions, Count: &q}
 	for i, a := range askNodes(nodes, func(n Node) counted { return countLines(ctx, n, query) }) {
@@ -141,6 +144,10 @@ func (s *Summary) fill(all *Counts, q CountQuery, top int) {
 	s.Total = tallyOf(total)
 	for _, name := range q.By {
 		values := all.By[name]
+		s.ByTotal[name] = len(values)
+		if all.Cut[name] {
+			s.Cut = append(s.Cut, name)
+		}
 		names := slices.SortedFunc(maps.Keys(values), func(a, b string) int {
 			x, y := values[a], values[b]
 			return cmp.Or(

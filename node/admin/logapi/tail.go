@@ -68,7 +68,10 @@ func (t *tailedNode) next(ctx context.Context, n Node, q Query) []json.RawMessag
 		return nil
 	}
 	t.position = slice.Position
-	return slice.Lines
+	if q.Matches == nil {
+		return slice.Lines
+	}
+	return slices.DeleteFunc(slice.Lines, func(line json.RawMessage) bool { return !q.Matches(line) })
 }
 
 // followNodes calls emit with every line that any node writes to a log from now on, until emit returns false or ctx
@@ -107,7 +110,7 @@ func (g *Group) follow(
 	}
 	conditions := c.R.URL.Query()
 	conditions.Del("after")
-	query := Query{Log: name, Conditions: conditions}
+	query := Query{Log: name, Conditions: conditions, Matches: q.Where}
 	if q.Limit > 0 {
 		page, err := SearchNodes(ctx, g.Nodes(), query, q.Limit, "")
 		if err != nil {

@@ -28,6 +28,7 @@ type Group struct {
 	KnownTenants func(tenantref.Search) []tenantref.KnownTenant
 	OfClient     func(client string) (tenants []string) // by the memory of this node
 	Facts        func(id, tier string) tenantref.Facts
+	NameOf       func(id string) string                  // "" if the tenant has no name
 	TierOf       func(c *api.Call, tenant string) string // the tier in a tenant's credentials
 	Hits         func(context.Context, hits.Query) *hits.Report
 	Bypasses     api.Temporary[Bypass]
@@ -41,6 +42,7 @@ type Group struct {
 // AddRoutes implements [api.Group].
 func (g *Group) AddRoutes(r api.Router) {
 	r.Viewer("GET /api/v1/tenants", g.listTenants)
+	r.Viewer("GET /api/v1/tenants:names", g.getNames)
 	r.Viewer("GET /api/v1/tenants/{id}", tenants.Get("id"))
 	r.Operator("PUT /api/v1/tenants/{id}", api.WithTenant(g.putTenant))
 	r.Operator("PATCH /api/v1/tenants/{id}", api.WithTenant(g.patchTenant))

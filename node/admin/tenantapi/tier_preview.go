@@ -37,6 +37,10 @@ func (g *Group) previewQuery(c *api.Call) (*preview.Query, error) {
 	if err != nil {
 		return nil, err
 	}
+	top, err := c.PreviewTop(preview.DefaultTop)
+	if err != nil {
+		return nil, err
+	}
 	var body Tier
 	if err := c.Decode(&body); err != nil {
 		return nil, err
@@ -61,7 +65,7 @@ func (g *Group) previewQuery(c *api.Call) (*preview.Query, error) {
 	}
 	return &preview.Query{
 		Tier: tier, Limit: limit, Enforced: enforced, Routes: doc.Routes, Now: now, Deadline: now.Add(preview.ReadTime),
-		PlanOf: func(tenant string) plan.Input { return g.Plan(tenant, "") },
+		PlanOf: func(tenant string) plan.Input { return g.Plan(tenant, "") }, Top: top,
 	}, nil
 }
 

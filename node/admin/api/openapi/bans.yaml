@@ -56,6 +56,7 @@ paths:
       tags: [bans]
       parameters:
         - {name: target, in: query, required: true, description: "As in a ban: 203.0.113.0/24, country=KP, path=/api/export/* …", schema: {type: string}}
+        - {name: top, in: query, description: "How many callers each list in hit has; 5 by default.", schema: {type: integer, minimum: 1, maximum: 10000}}
         - {name: window, in: query, description: How far back; 15m by default and 24h at most., schema: {type: string}}
       responses:
         "200":
@@ -97,6 +98,7 @@ paths:
                 required: [items, missing]
                 properties:
                   missing: {type: array, items: {type: string}, description: Members that did not respond.}
+                  total: {type: integer, description: "The number of suspects that the nodes have reported. items has the first 100."}
                   items:
                     type: array
                     items:

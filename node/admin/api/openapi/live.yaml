@@ -111,6 +111,8 @@ components:
         total: {$ref: "#/components/schemas/Traffic"}
         routes: {type: array, items: {$ref: "#/components/schemas/Traffic"}}
         tenants: {type: array, items: {$ref: "#/components/schemas/Traffic"}}
+        more_routes: {type: integer, description: The number of routes that top has left out.}
+        more_tenants: {type: integer, description: The number of tenants that top has left out.}
     EndpointTraffic:
       allOf:
         - {type: object, properties: {service: {type: string}, operation: {type: string}, route: {type: string}, tenant: {type: string}}}

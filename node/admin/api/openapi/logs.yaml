@@ -31,6 +31,7 @@ paths:
         - &rule {name: rule, in: query, description: "Only requests that this rule of the firewall matched, by its number.", schema: {type: string}}
         - &kind {name: kind, in: query, description: "The outcome: good, failed, auth, limit, attack, ban, invalid, refused for the last five, suspect for these without limit, or hostile for suspect without a service's own 4xx to a tenant. In the security log, the kind of the event.", schema: {type: string}}
         - &checks {$ref: "#/components/parameters/healthChecks"}
+        - &audit {name: audit, in: query, description: "false leaves operators' changes out of the security log.", schema: {type: boolean}}
         - &limit {name: limit, in: query, description: "Lines on a page, 100 by default. When following, the number of past lines that come first, 0 by default.", schema: {type: integer, minimum: 1, maximum: 10000}}
         - &after {$ref: "#/components/parameters/after"}
         - {name: memory, in: query, description: "With scope=cluster: on nodes that do not write the access log to a file, search the requests in memory.", schema: {type: boolean}}
@@ -66,7 +67,7 @@ paths:
         time to within about a second.
       x-role: viewer
       tags: [logs]
-      parameters: [*log, *scope, *since, *until, *id, *tenant, *route, *status, *slower, *grep, *address, *country, *asn, *path, *agent, *subject, *key, *rule, *kind, *checks, *limit, *after]
+      parameters: [*log, *scope, *since, *until, *id, *tenant, *route, *status, *slower, *grep, *address, *country, *asn, *path, *agent, *subject, *key, *rule, *kind, *checks, *audit, *limit, *after]
       responses:
         "200":
           description: The lines, the oldest first.

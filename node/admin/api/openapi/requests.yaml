@@ -175,6 +175,8 @@ components:
             required: [time, requests, refused, good, failed, auth, limit, attack, ban, invalid, benign]
             properties: {time: {type: string, format: date-time}, <<: *tallies}
         by: {type: object, description: Counts by dimension., additionalProperties: {type: array, items: {$ref: "#/components/schemas/TalliedItem"}}}
+        by_total: {type: object, description: "The number of values of each dimension, listed or not. Raise top or add a filter to see more.", additionalProperties: {type: integer}}
+        cut: {type: array, items: {type: string}, description: "Dimensions of which a node has reported only its top values, so that their totals are lower bounds."}
     BanPreview:
       type: object
       required: [target, self, hit, since, until, step_seconds, complete, sample, nodes, missing, total, steps, by]
@@ -182,4 +184,5 @@ components:
         target: {type: string}
         self: {type: boolean, description: Whether the ban would include the caller's own address.}
         hit: {type: object, description: "Whose good requests it would have rejected, by tenant, subject, key and address.", additionalProperties: {type: array, items: {$ref: "#/components/schemas/TalliedItem"}}}
+        hit_total: {type: object, description: "The number of such callers, listed or not. Raise top to see more.", additionalProperties: {type: integer}}
         <<: *counted

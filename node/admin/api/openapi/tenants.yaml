@@ -56,6 +56,23 @@ paths:
                       delete: {type: boolean, description: "true: delete the settings and the API keys."}
       responses:
         "204": {description: The tenants are changed.}
+  /api/v1/tenants:names:
+    get:
+      summary: The names of some tenants
+      description: A tenant has the name that an operator has set, or else the name in its tokens.
+      x-role: viewer
+      tags: [tenants]
+      parameters: [{name: ids, in: query, description: "The tenants' ids, with spaces between them.", schema: {type: string}}]
+      responses:
+        "200":
+          description: The names.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [names]
+                properties:
+                  names: {type: object, description: By id. Tenants without a name are left out., additionalProperties: {type: string}}
   /api/v1/tenants/{id}:
     get:
       summary: The settings of a tenant
@@ -247,6 +264,7 @@ components:
         unknown: {type: string, description: "Present when the tenant has no settings, keys, domains or requests: a sentence with the nearest names."}
         since: {type: string, format: date-time, description: "With by: the beginning of the window of the parts."}
         by: {type: array, items: {type: string}, description: The properties in which the parts differ.}
+        more_parts: {type: integer, description: The number of smaller parts that are left out.}
         parts:
           type: array
           description: The 200 largest parts.

@@ -7,6 +7,7 @@ paths:
       tags: [tiers]
       parameters:
         - {name: name, in: path, required: true, schema: {type: string}}
+        - {name: top, in: query, description: "How many tenants items and spared each have; 100 by default.", schema: {type: integer, minimum: 1, maximum: 10000}}
         - {name: limit_name, in: query, description: "The name of a limit in the body. Default: the first", schema: {type: string}}
       requestBody:
         required: true
@@ -40,4 +41,5 @@ components:
               peak: {type: number, description: The most that it used within one window.}
               peak_from: {type: string, format: date-time, description: The first hour of that use.}
               spared_by: {enum: [a raise, credits], description: Only in spared.}
+        spared_total: {type: integer, description: "The number of spared tenants, listed or not."}
         spared: {type: array, items: *hit, description: "Like items, for tenants above the limit that have a raise or credits for now. They are not in total."}
