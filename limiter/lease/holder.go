@@ -206,6 +206,9 @@ func (h *holder) demand(now Instant, l *lease) (want, most int64) {
 func (h *holder) answered(now Instant, l *lease, r core.Reply, wanted int64) {
 	l.inFlight, l.unanswered = false, false
 	l.take = nil
+	if r.Verdict == core.Closed && l.account.Unreported() > 0 {
+		l.uncounted = true
+	}
 	switch former := l.former.next(); {
 	case former != nil && r.TermID == h.cluster.TermID() && r.To == former.Self:
 		if former.ApplyEnded(r) {
@@ -236,6 +239,8 @@ func (h *holder) answered(now Instant, l *lease, r core.Reply, wanted int64) {
 		if r.Verdict != core.Served {
 			if h.leaving {
 				h.returnAll(now, l)
+			} else if l.uncounted {
+				h.addToBatch(l) // until an authority tells its count, no node shows these uses to clients
 			}
 			return
 		}
@@ -274,6 +279,7 @@ func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
 	if r.Verdict == core.Served {
 		l.pool, l.heardNS = r.Pool, now.MonoNS
 		l.served = true
+		l.uncounted = false
 		l.overdueMS = 0
 		l.exhausted = short || (l.exhausted && wanted == core.ReportOnly)
 		if l.share != nil {

@@ -27,6 +27,7 @@ type lease struct {
 	recallAll     bool // for all of them
 	returned      bool // tokens were given back since the last take
 	newLimit      bool // the limit has changed since the last take
+	uncounted     bool // a closed authority has confirmed uses, and none has told its count since
 	unsaved       saving
 	served        bool   // an authority that grants has answered once, or a copy of its table has
 	exhausted     bool   // it had less than was wanted, when it was last asked for tokens
