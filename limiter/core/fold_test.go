@@ -186,9 +186,9 @@ func TestAStaleFoldedRowHidesNoNewUses(t *testing.T) {
 // A journal has a row from an idle time, and then the same row with uses.
 func TestARowOutlastsTheUsesThatACopyBrings(t *testing.T) {
 	l := Limit{Tokens: 100, Span: 1000, Recent: 50}
-	idle := PortableRow{Incarnation: 1, Row: Row{Granted: 1, Used: 1}, Seq: 1, Uses: []Uses{{Age: 1010}}}
+	idle := PortableRow{Incarnation: 7, Row: Row{Granted: 1, Used: 1}, Seq: 1, Uses: []Uses{{Age: 1010}}}
 	busy := func(age Stamp) []PortableRow {
-		return []PortableRow{{Incarnation: 1, Row: Row{Granted: 21, Used: 21}, Seq: 2, Uses: []Uses{{Age: age, N: 20}}}}
+		return []PortableRow{{Incarnation: 7, Row: Row{Granted: 21, Used: 21}, Seq: 2, Uses: []Uses{{Age: age, N: 20}}}}
 	}
 	var g Table
 	g.MergeRows(5000, l, []PortableRow{idle}, 64)

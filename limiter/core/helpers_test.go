@@ -1,5 +1,8 @@
 package core
 
+// firstNode is the lowest name that has no special meaning.
+const firstNode = Unsent + 1
+
 // spend uses n tokens during the tick now, as a local bucket does. When there are fewer, it returns false.
 func (h *Holder) spend(now Stamp, n int64, maxRuns int) bool {
 	if n > h.Tokens() {

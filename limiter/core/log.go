@@ -208,6 +208,35 @@ func (l *Log) Remove(at Stamp, n uint32) bool {
 	return false
 }
 
+// usedBefore is the number of uses whose stamps are earlier than at.
+func (l *Log) usedBefore(at Stamp) (n int64) {
+	for _, r := range l.Runs() {
+		if !r.At.Before(at) {
+			break
+		}
+		n += int64(r.N)
+	}
+	return n
+}
+
+// removeFrom removes the first n uses from a stamp on, or the newest n if there are fewer of those.
+func (l *Log) removeFrom(at Stamp, n int64) {
+	skip := max(0, min(l.usedBefore(at), l.Used()-n))
+	runs := l.Runs()
+	kept := runs[:0]
+	for _, r := range runs {
+		skipped := min(skip, int64(r.N))
+		removed := min(n, int64(r.N)-skipped)
+		skip -= skipped
+		n -= removed
+		r.N -= uint32(removed)
+		if r.N > 0 {
+			kept = append(kept, r)
+		}
+	}
+	*l = LoadLog(kept)
+}
+
 // Leaves returns the stamp of the run with which at least n uses will have left, counted from the oldest;
 // false when the log has fewer.
 func (l *Log) Leaves(n int64) (at Stamp, ok bool) {

@@ -8,7 +8,7 @@ import "testing"
 func TestALostGrantIsNotSpentLater(t *testing.T) {
 	limit := Limit{Tokens: 10, Span: 100}
 	first, second := &Table{}, &Table{TermID: 1}
-	unaware, other := &Holder{Self: 1}, &Holder{Self: 2}
+	unaware, other := &Holder{Self: 11}, &Holder{Self: 12}
 	ask := func(g *Table, h *Holder, want int64) {
 		for range 2 { // an incarnation that does not know of all its grants first gets a reply that says so
 			r, ok := g.Serve(1, limit, h.Take(1, want), MaxRuns)

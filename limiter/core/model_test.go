@@ -47,7 +47,7 @@ var (
 func newModel(incarnations int, tokens int64, b bounds) *model {
 	m := &model{limit: Limit{Tokens: tokens, Span: 1}, crashed: make([]bool, incarnations), admitted: make([]int8, b.ticks+1), bounds: b}
 	for i := range incarnations {
-		m.holders = append(m.holders, Holder{Self: Incarnation(i + 1)})
+		m.holders = append(m.holders, Holder{Self: firstNode + Incarnation(i)})
 	}
 	return m
 }
@@ -251,7 +251,7 @@ func (m *model) next(yield func(string, *model)) {
 			if !again {
 				c.replies = slices.Delete(c.replies, k, k+1)
 			}
-			if i := r.To - 1; !c.crashed[i] {
+			if i := r.To - firstNode; !c.crashed[i] {
 				c.holders[i].Apply(r)
 			}
 			yield("reply", c)
@@ -282,7 +282,8 @@ func (m *model) next(yield func(string, *model)) {
 func (m *model) changeAuthority() {
 	m.table, m.other = m.other, m.table
 	m.table.TermID = m.other.TermID + 1
-	m.table.MergeRows(m.now, m.limit, m.other.Rows(m.now, m.limit, func(r Incarnation) bool { return m.crashed[r-1] }), 4)
+	crashed := func(r Incarnation) bool { return m.crashed[r-firstNode] }
+	m.table.MergeRows(m.now, m.limit, m.other.Rows(m.now, m.limit, crashed), 4)
 	for i := range m.holders {
 		if h := &m.holders[i]; !m.crashed[i] {
 			h.EnterTerm(m.table.TermID)

@@ -69,12 +69,17 @@ func (g *Table) MergeRows(now Stamp, l Limit, rows []PortableRow, maxRuns int) {
 	g.Expire(now, l)
 	for i := range rows {
 		r := &rows[i]
+		if r.Incarnation == Recorded {
+			g.mergeStandIn(now, l, Take{Row: r.Row, Seq: r.Seq, Uses: r.Uses}, maxRuns)
+			continue
+		}
 		row, outdated := g.currentRow(now, l, r.Incarnation, r.Seq)
 		if outdated || g.hasFolded(r) {
 			continue
 		}
 		if row == nil {
 			row = g.addRow(now, r, maxRuns)
+			g.shrinkStandIn(now, l, maxRuns)
 		} else {
 			g.mergeRow(now, l, row, r, maxRuns)
 		}

@@ -42,7 +42,7 @@ func TestASnapshotDelaysLittle(t *testing.T) {
 	var was, next Table
 	now := Stamp(5000)
 	for i := range Incarnation(incarnations) {
-		h := Holder{Self: i + 1}
+		h := Holder{Self: firstNode + i}
 		for range l.Span / incarnations {
 			if h.Tokens() == 0 {
 				r, _ := was.Serve(now, l, h.Take(now, 10), MaxRuns)

@@ -13,7 +13,7 @@ func TestARestoredTableGoesOnAsTheOther(t *testing.T) {
 		l := Limit{Tokens: 1 + r.Int64N(200), Span: Stamp(50 + r.IntN(500))}
 		now := Stamp(r.Uint32())
 		a := &Table{TermID: 5}
-		holders := []*Holder{{Self: 1, TermID: 5}, {Self: 2, TermID: 5}, {Self: 3, TermID: 5}}
+		holders := []*Holder{{Self: 11, TermID: 5}, {Self: 12, TermID: 5}, {Self: 13, TermID: 5}}
 		var last Take
 		step := func(tables ...*Table) {
 			t.Helper()

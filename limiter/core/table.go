@@ -11,7 +11,7 @@ type Incarnation uint64
 
 // Row is what happened between an authority and one incarnation since the incarnation began to use the key (see
 // restart.go). Each number only grows, so of two copies the greater number is the newer one, field by field, and
-// messages may be lost, repeated or overtaken.
+// messages may be lost, repeated or overtaken. The only exception is in recorded.go.
 type Row struct {
 	Granted  int64 // tokens granted
 	Used     int64 // of those, used and reported
@@ -161,6 +161,10 @@ func (g *Table) Serve(now Stamp, l Limit, t Take, maxRuns int) (r Reply, ok bool
 		r.Verdict = OtherTerm
 		return r, true
 	}
+	if t.From == Recorded {
+		g.mergeStandIn(now, l, t, maxRuns)
+		return Reply{}, false
+	}
 	row, outdated := g.currentRow(now, l, t.From, t.Seq)
 	switch {
 	case outdated:
@@ -194,7 +198,7 @@ func (g *Table) Serve(now Stamp, l Limit, t Take, maxRuns int) (r Reply, ok bool
 		t.Want, r.Verdict = ReportOnly, Closed
 	}
 	if t.Want != ReportOnly {
-		g.countSpent(now, t.Spent, maxRuns)
+		g.countSpent(now, l, t.Spent, maxRuns)
 	}
 	if t.Want > g.Pool(l) && g.Closed == 0 { // until then, the last uses of the dead may be on their way
 		g.reclaimDead(now, t.From)
@@ -270,22 +274,6 @@ func (g *Table) ForgetReplies(now Stamp, l Limit) {
 	}
 }
 
-// Recorded is the incarnation whose row has the uses that a table has learnt from Take.Spent. No node has its name.
-const Recorded Incarnation = 1
-
-// countSpent counts as used what the table lacks of so many uses. Held tokens may be unreported uses.
-func (g *Table) countSpent(now Stamp, spent int64, maxRuns int) {
-	lack := spent - g.Log.Used() - g.Held
-	if lack <= 0 {
-		return
-	}
-	row := g.row(Recorded)
-	row.Granted += lack
-	row.Used += lack
-	row.seen = now
-	g.put(row, now+1, lack, maxRuns)
-}
-
 func total(uses []Uses) (n int64) {
 	for _, u := range uses {
 		n += u.N
@@ -297,6 +285,10 @@ func total(uses []Uses) (n int64) {
 // learns so what is used and held. It ignores term and sequence, because rows merge in any order.
 func (g *Table) Learn(now Stamp, l Limit, t Take, maxRuns int) {
 	g.Expire(now, l)
+	if t.From == Recorded {
+		g.mergeStandIn(now, l, t, maxRuns)
+		return
+	}
 	if _, outdated := g.currentRow(now, l, t.From, t.Seq); outdated {
 		return
 	}
@@ -332,6 +324,7 @@ func (g *Table) merge(now Stamp, l Limit, row *tableRow, t Take, maxRuns int) {
 	}
 	g.Return(next.Returned - row.Returned)
 	row.Row = next
+	g.shrinkStandIn(now, l, maxRuns)
 }
 
 // use is Account.Use for stamps in any order.

@@ -83,6 +83,12 @@ func (n *Node) Restore(now Instant, stored StoredTable) {
 	var behind []lackingRow
 	var onTheWay int64
 	for _, r := range stored.Rows {
+		if r.Incarnation == core.Recorded { // its uses are as old as the row, so they need no guess
+			row := core.PortableRow{Incarnation: r.Incarnation, Row: r.Row, Seq: r.Seq}
+			row.Uses = []core.Uses{{Age: core.Stamp(r.Silent / t.limit().Tick()), N: r.Row.Used}}
+			t.MergeRows(tick, limit, []core.PortableRow{row}, core.MaxRuns)
+			continue
+		}
 		known := t.Row(r.Incarnation)
 		uses := max(0, r.Row.Used-known.Used)
 		if n.spends(r.Incarnation) {

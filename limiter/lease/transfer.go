@@ -212,8 +212,9 @@ func (t *transfer) redisLacks(r core.PortableRow) bool {
 	if slices.Contains(t.view.former.incarnations, r.Incarnation) {
 		return true // it may have ended with uses and returns that it had not reported
 	}
+	matters := r.Counts() || r.Incarnation == core.Recorded // an empty one replaces the old copies of other nodes
 	// Presenting all rows would also repair a snapshot, but each start would cost Redis tenants × ended processes.
-	return !t.view.sameRedisAsBefore() && r.Counts()
+	return !t.view.sameRedisAsBefore() && matters
 }
 
 // queue notes that the others of these members are to get the rows of a key.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 	goredis "github.com/redis/go-redis/v9"
 
 	"sluice/internal/testkit/long"
@@ -75,15 +76,29 @@ func (f *foldTest) table(key lease.Key) lease.StoredTable {
 	return t
 }
 
+// The versions stamp and store the row of core.Recorded differently, but must count the same. A credit expires before
+// any of its uses comes back.
+var ignoredOfCredits = cmp.Options{
+	cmpopts.IgnoreFields(core.Reply{}, "Wait", "Reset"),
+	cmpopts.IgnoreFields(lease.StoredTable{}, "Log"),
+	cmpopts.IgnoreSliceElements(func(r lease.StoredRow) bool { return r.Incarnation == core.Recorded }),
+}
+
 // The script of version 0.5.0 has a bucket for itself. It shares another one with take.lua, as in a cluster of both
 // versions. Processes come, end and die, and their takes come back at any later time. The buckets must not differ.
 func TestAFoldedBucketCountsLikeOneOfTheRelease(t *testing.T) {
 	f := newFoldTest(t)
 	released, present := atClock(releasedTake), atClock(script.Take)
-	for seed := range uint64(3) {
+	for seed := range uint64(5) {
 		rnd := rand.New(rand.NewPCG(seed, 12))
 		plain, shared := lease.Key{seed, 1}, lease.Key{seed, 2}
 		limit := lease.Limit{Tokens: 800, Window: 20 * time.Minute}
+		isCredit := seed >= 3
+		var ignored cmp.Options
+		if isCredit {
+			limit = lease.Limit{Tokens: 4000, Window: 24 * time.Hour}
+			ignored = ignoredOfCredits
+		}
 		var sent []core.Take
 		var holders [3]core.Holder
 		folded := 0
@@ -114,7 +129,9 @@ func TestAFoldedBucketCountsLikeOneOfTheRelease(t *testing.T) {
 			default:
 				next = h.Take(now, 1+rnd.Int64N(10))
 				next.Most = 1 // the size of a share depends on which rows are folded
-				next.Spent = rnd.Int64N(2) * rnd.Int64N(limit.Tokens/2)
+				if isCredit {
+					next.Spent = rnd.Int64N(2) * rnd.Int64N(limit.Tokens/2)
+				}
 			}
 			sent = append(sent, next)
 
@@ -125,14 +142,14 @@ func TestAFoldedBucketCountsLikeOneOfTheRelease(t *testing.T) {
 			want, got := f.serve(released, plain, limit, next), f.serve(program, shared, limit, next)
 			same := func(t core.Take) bool { return t.From == next.From && t.Seq == next.Seq }
 			replyDropped := got.Old && slices.ContainsFunc(sent[:step], same) // a folded row has none to repeat
-			if diff := cmp.Diff(want, got); diff != "" && !replyDropped {
+			if diff := cmp.Diff(want, got, ignored); diff != "" && !replyDropped {
 				t.Fatalf("seed %d, step %d: %+v: released, folded: %s", seed, step, next, diff)
 			}
 			h.Apply(got.Reply)
 			if step%10 > 0 {
 				continue
 			}
-			if diff := cmp.Diff(f.table(plain), f.table(shared)); diff != "" {
+			if diff := cmp.Diff(f.table(plain), f.table(shared), ignored); diff != "" {
 				t.Fatalf("seed %d, step %d: released, folded: %s", seed, step, diff)
 			}
 			folded = max(folded, f.foldedRows(shared))

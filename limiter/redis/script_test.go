@@ -105,7 +105,7 @@ func (h *history) step() {
 	tick := h.limit.Tick()
 	stamp, l := h.coreLimit()
 	n := h.nodes[h.rnd.IntN(len(h.nodes))]
-	switch h.rnd.IntN(13) {
+	switch h.rnd.IntN(14) {
 	case 0, 1:
 		h.now += h.rnd.Int64N(int64(h.limit.Window/time.Microsecond)/3 + 2)
 	case 2:
@@ -139,6 +139,16 @@ func (h *history) step() {
 		}
 	case 10: // the node has ended its lease with another authority, and counts from 0 again
 		*n = core.NewHolder(n.Self, n.TermID, n.SeqAfter())
+	case 11: // rows from the table of another node
+		used := h.rnd.Int64N(h.limit.Tokens/4 + 2)
+		spent := h.rnd.Int64N(3) * h.limit.Tokens / 4
+		row := core.PortableRow{Incarnation: core.Recorded, Seq: h.rnd.Uint64N(2)}
+		if h.rnd.IntN(2) == 0 {
+			row.Incarnation = core.Incarnation(h.rnd.Uint64())
+		}
+		row.Row = core.Row{Granted: used + spent, Used: used, Returned: spent}
+		row.Uses = []core.Uses{{Age: core.Stamp(h.rnd.IntN(int(l.Span) + 1)), N: used}}
+		h.serve(row.Take(7), nil)
 	default:
 		if h.dead[n.Self] {
 			n.Expire(stamp, l)

@@ -33,6 +33,33 @@ local maySweep = true -- only one bucket of a call is searched for stale rows am
 
 local function holds(r) return r[1] - r[2] - r[3] end
 
+local function usedBefore(log, at) -- core.Log.usedBefore
+  local n = 0
+  for i = 1, #log, 2 do
+    if log[i] >= at then break end
+    n = n + log[i + 1]
+  end
+  return n
+end
+
+local function removeFrom(log, used, at, n) -- core.Log.removeFrom; returns the new log and its sum
+  local skip, kept = math.max(0, math.min(usedBefore(log, at), used - n)), {}
+  for i = 1, #log, 2 do
+    local skipped = math.min(skip, log[i + 1])
+    local removed = math.min(n, log[i + 1] - skipped)
+    skip, n, used = skip - skipped, n - removed, used - removed
+    if removed < log[i + 1] then kept[#kept + 1] = log[i]; kept[#kept + 1] = log[i + 1] - removed end
+  end
+  return kept, used
+end
+
+local function replaces(s, old) -- core.standIn.replaces
+  if s.spent ~= old.spent then return s.spent > old.spent end
+  if s.spent == 0 then return s.uses > old.uses end
+  if s.seq ~= old.seq then return s.seq > old.seq end
+  return s.uses < old.uses
+end
+
 -- Returns the head of a bucket, its open rows and that of an incarnation, and when the oldest folded row was seen.
 local function read(bucket, me, window)
   local rows, head = {}, redis.call('HGET', KEYS[bucket], '0')
@@ -163,6 +190,28 @@ local function serve(bucket, term, me, arg)
     changed[id] = r
   end
 
+  local function standIn() -- core.Table.standIn
+    local r = rows[recorded]
+    if not r or now - r[5] > span + ends + recent then return {uses = 0, spent = 0, seq = 0, at = 0} end
+    local expired = r[5] + 1 + span <= now
+    return {uses = expired and 0 or r[2], spent = r[3], seq = r[4], at = r[5] + 1}
+  end
+
+  local function replaceStandIn(was, s) -- core.Table.replaceStandIn
+    log, used = removeFrom(log, used, was.at, was.uses)
+    rows[recorded] = {s.uses + s.spent, s.uses, s.spent, s.seq, s.at - 1, 0, ''}
+    changed[recorded] = rows[recorded]
+    put(s.at, s.uses)
+  end
+
+  local function shrinkStandIn() -- core.Table.shrinkStandIn
+    -- A row with a reply was presented by 0.7.0 or earlier, which does not store the stamp of its uses.
+    if not rows[recorded] or rows[recorded][7] ~= '' then return end
+    local was, s = standIn(), standIn()
+    s.uses = math.max(0, was.spent - usedBefore(log, was.at - math.floor(recent / 60)))
+    if was.spent > 0 and s.uses < was.uses then replaceStandIn(was, s) end
+  end
+
   local function writtenOff()
     local n = 0
     for _, r in pairs(rows) do
@@ -178,6 +227,18 @@ local function serve(bucket, term, me, arg)
   end
   if next(changed) or oldest and not old[8] then save() end
 
+  local uses = 0
+  for i = 1, arg[18] do uses = uses + arg[18 + 2 * i] end
+  if me == recorded then -- core.Table.mergeStandIn
+    local was, copy = standIn(), {uses = uses, spent = arg[6], seq = arg[3], at = now + 1 - (arg[19] or 0)}
+    if replaces(copy, was) then
+      replaceStandIn(was, copy)
+      shrinkStandIn()
+      save()
+    end
+    return 'old'
+  end
+
   -- Find the row of the incarnation.
   local row = rows[me]
   if row and row[1] - row[2] - row[3] == 0 and now - row[5] > span + ends + recent then
@@ -188,8 +249,6 @@ local function serve(bucket, term, me, arg)
     redis.call('HDEL', KEYS[bucket], me)
     save()
   elseif row and row[4] >= arg[3] + restartGap then return 'old' end
-  local uses = 0
-  for i = 1, arg[18] do uses = uses + arg[18 + 2 * i] end
   local late = row and arg[3] <= row[4]
   if not row then
     if arg[8] == 0 and arg[5] > uses then return 'unknown' end
@@ -217,6 +276,7 @@ local function serve(bucket, term, me, arg)
   if arg[8] == 0 then put(now + 1, fresh) end
   held = held - (r - row[3])
   row[1], row[2], row[3] = g, s, r
+  shrinkStandIn()
   if late then
     save(row, row)
     return 'old'
@@ -232,10 +292,9 @@ local function serve(bucket, term, me, arg)
 
   local forgotten = arg[17] - used - held -- core.Table.countSpent
   if want >= 0 and forgotten > 0 then
-    local r = rows[recorded] or {0, 0, 0, 0, 0, 0, ''}
-    r[1], r[2], r[5] = r[1] + forgotten, r[2] + forgotten, now
-    rows[recorded], changed[recorded] = r, r
-    put(now + 1, forgotten)
+    local was = standIn()
+    local spent = math.max(was.spent, arg[17])
+    replaceStandIn(was, {uses = was.uses + forgotten, spent = spent, seq = was.seq + 1, at = now + 1})
   end
 
   local function dead(id, r) -- lease.owner.dead

@@ -57,6 +57,7 @@ func TestFoundRoughLives(t *testing.T) {
 	playWithSaves(t, life.Rough(217)) // an owner is killed soon after it has taken a credit's use from the database
 
 	playWithSaves(t, life.Rough(1798691642000132)) // Redis starts empty, and then goes back to a snapshot from before
+	playWithSaves(t, life.Rough(1131000331))       // a report met a new term, and Remaining lacked its uses
 
 	abandoned := life.Rough(198) // a node crashes, comes back without its disk, and is removed
 	playWithSaves(t, abandoned)
@@ -89,6 +90,8 @@ func TestFoundTriples(t *testing.T) {
 	all = life.Triples(1798702422000000)
 	playWithSaves(t, all[7517]) // a node that has lost the record of its lease is replaced
 	playWithSaves(t, all[7661]) // messages become late just after a costly request was rejected
+
+	playWithSaves(t, life.Triples(1132000000)[1978]) // rows came after the database had stood in for them
 }
 
 // No process is left that could miss a heartbeat in an old snapshot, so the guide says to start Redis empty.
