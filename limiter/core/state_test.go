@@ -50,7 +50,7 @@ func TestARestoredTableGoesOnAsTheOther(t *testing.T) {
 			step(a)
 		}
 		if r.IntN(2) == 0 {
-			a.reclaim(a.row(2))
+			a.reclaim(a.row(holders[1].Self))
 		}
 		b := &Table{TermID: 5}
 		if err := b.Restore(clone(a.State())); err != nil {
