@@ -21,7 +21,7 @@ type leeway struct {
 }
 
 const faultBound = "If a node, Redis or the network fails or is overloaded, sluice keeps serving, and can admit up " +
-	"to twice the quota. Each node that restarts meanwhile can add its *share*"
+	"to twice the quota."
 
 // leeways are the excuses of the simulation's judge. They take effect in this order.
 var leeways = []leeway{
@@ -44,7 +44,8 @@ var leeways = []leeway{
 		},
 	},
 	{
-		excuse.Guide("default: a share for each restart", faultBound),
+		excuse.Guide("default: a share for each restart", "A node restarts during a fault.",
+			"By default, each restart lets it serve its share again, on top of twice the quota."),
 		func(s *Simulation, k int, b *bound) {
 			if s.Available && b.inFault {
 				b.most += s.restartsInWindow() * (s.limit(k) / int64(s.Nodes))
@@ -53,8 +54,7 @@ var leeways = []leeway{
 	},
 	{
 		excuse.Guide("default: shares add to an even split", "The cluster splits into equal halves.",
-			"By default, each half may serve the whole quota, and each node its share as well: "+
-				"up to three times the quota in all."),
+			"By default, each half may serve the whole quota, and the nodes' shares add up to a third quota."),
 		func(s *Simulation, k int, b *bound) {
 			if s.Available && b.inFault && s.splitNS > 0 && s.inWindow(s.splitNS) {
 				b.most = max(b.most, min(b.most+s.sharesInWindow(k), 3*s.limit(k)))

@@ -17,8 +17,8 @@ const (
 	remainingIsApproximate = "They may lag by a second, or three during a change, and count up to 1 % of the quota " +
 		"twice for each other node."
 	remainingIsNear = "Apart from that, they are within 5 % of the quota outside faults."
-	lostLeaseIsHeld = "If it has lost its disk, the lease is held for about 25 s again when you remove or replace " +
-		"the node."
+	lostLeaseIsHeld = "If it has lost its disk, it cannot return that lease, so removing or replacing the node " +
+		"later blocks the lease for another 25 s."
 )
 
 // leeways is the second half of the ledger's excuses. They take effect in this order, after the losses.
@@ -78,9 +78,8 @@ var leeways = []leeway{
 		},
 	},
 	{
-		excuse.Guide("a costly request keeps the rest in an overload", "In an overload, a node has reserved the "+
-			"rest of the quota for a request that turns out to cost more.",
-			"Other nodes cannot use that rest for a second."),
+		excuse.Guide("a costly request keeps the rest in an overload", "A request costs more than is left, such as "+
+			"5 with 3 left. In an overload, its node can block those 3 for a second."),
 		func(x *exchange, b *bounds) {
 			tooCostly := x.a.served+x.a.rejected.cost > x.allowance()
 			if x.g.is(LateMessages) && tooCostly && x.a.justRejected(x.r.At) {
@@ -121,8 +120,8 @@ var leeways = []leeway{
 	},
 	{
 		excuse.Guide("default: shares of a lowered quota", "A fault follows a lowered quota.",
-			"A node that does not know the tenant's count may serve its share, even if the tenant has already used "+
-				"twice the new quota."),
+			"A node that does not know the tenant's count may serve its share, on top of all that the tenant used "+
+				"under the old quota."),
 		func(x *exchange, b *bounds) {
 			if !x.g.strict && b.inFault && x.r.NoCopy {
 				const copies = 2
