@@ -54,7 +54,7 @@ func (a *app) newTenantResolver() *tenantref.Resolver {
 		LogNodes: a.explainer.LogNodes,
 	}
 	if a.meter != nil {
-		r.Reports = a.meter.Report
+		r.HasUsage = a.meter.HasUsage
 	}
 	return r
 }

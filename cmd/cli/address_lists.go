@@ -164,7 +164,7 @@ var printAddressLists = tableOf("NAME\tACTION\tROUTE\tNETWORKS\tREASON\tCHANGED\
 		nets = append(nets, p.String())
 	}
 	if n := len(l.Networks) - len(nets); n > 0 {
-		nets = append(nets, fmt.Sprintf("and %d more", n))
+		nets = append(nets, fmt.Sprintf("and %d more (-o yaml)", n))
 	}
 	return []any{l.Name, l.Action, orDash(l.Route), strings.Join(nets, " "), l.Reason, relativeTime(l.UpdatedAt),
 		orDash(l.UpdatedBy)}

@@ -46,6 +46,9 @@ func alertsList(a view[alert.View]) *cobra.Command {
 		if err != nil || a.out.format != "table" {
 			return err
 		}
+		if !*all && !cmd.Flags().Changed("state") && isInteractive(cmd.ErrOrStderr()) {
+			fmt.Fprintln(cmd.ErrOrStderr(), "note: --all also lists pending alerts, and those that ended within a day.")
+		}
 		// Problems of the nodes may be the reason why nobody was notified.
 		list, err := a.troubles(cmd.Context(), false)
 		for _, t := range list {

@@ -35,6 +35,13 @@ func (a api) send(cmd *cobra.Command, method, path string, body, result any, hea
 	return nil
 }
 
+// noteEarlier says that --limit has cut a list down to its newest entries. A script that has set the limit knows that.
+func (a api) noteEarlier(cmd *cobra.Command, shown string) {
+	if a.out.format == "table" || !cmd.Flags().Changed("limit") {
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: This shows only the last %s. For more, raise --limit or set --until.\n", shown)
+	}
+}
+
 // selecting returns the path of a call with the flags of cmd that say how it selects its tenant.
 func selecting(cmd *cobra.Command, path string) string {
 	path = withSwitch(path, "create", isSet(cmd, "create"))
@@ -100,11 +107,21 @@ func (v view[T]) show(cmd *cobra.Command, method, path string, body any, header 
 }
 
 func (v view[T]) print(cmd *cobra.Command, one T) error {
-	return v.out.print(cmd.OutOrStdout(), one, func(w io.Writer) { v.table(w, []T{one}) })
+	return v.out.print(cmd.OutOrStdout(), one, v.tableFor(cmd, []T{one}))
 }
 
 func (v view[T]) printAll(cmd *cobra.Command, list []T) error {
-	return v.out.print(cmd.OutOrStdout(), list, func(w io.Writer) { v.table(w, list) })
+	return v.out.print(cmd.OutOrStdout(), list, v.tableFor(cmd, list))
+}
+
+// tableFor returns the table of a list. It has the names of tenants only on a terminal, because a script may read its
+// last column.
+func (v view[T]) tableFor(cmd *cobra.Command, list []T) func(io.Writer) {
+	table := func(w io.Writer) { v.table(w, list) }
+	if !isInteractive(cmd.OutOrStdout()) {
+		return table
+	}
+	return v.withNames(cmd.Context(), table)
 }
 
 // list prints the objects of all pages of a list.

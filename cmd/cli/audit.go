@@ -10,6 +10,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/timetext"
+	adminapi "sluice/node/admin/api"
 	"sluice/node/admin/auditapi"
 	"sluice/tenant/store"
 )
@@ -35,9 +36,12 @@ func newAudit() *cobra.Command {
 			}
 			path = withQuery(path, flag, at)
 		}
-		var page struct{ Items []store.Entry }
+		var page adminapi.List[store.Entry]
 		if err := a.get(cmd.Context(), path, &page); err != nil {
 			return err
+		}
+		if page.Next != "" {
+			defer a.noteEarlier(cmd, plural(len(page.Items), "change"))
 		}
 		return a.out.print(cmd.OutOrStdout(), page.Items, func(w io.Writer) {
 			names := displayNames(cmd.Context(), a.Target)

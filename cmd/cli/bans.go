@@ -99,7 +99,9 @@ func (c banCommand) create(a view[banapi.Ban]) *cobra.Command {
 	addEndFlags(cmd)
 	addDryRun(cmd)
 	addReason(addCreate(cmd))
+	var top *int
 	if c.bans {
+		top = addPreviewTop(cmd)
 		f.String("action", "block", "block (403), challenge (429) or tarpit (delayed)")
 		f.StringArray("except", nil, "exempt this target for as long as the ban lasts; may be repeated")
 		names = append(names, "action", "except")
@@ -119,7 +121,7 @@ func (c banCommand) create(a view[banapi.Ban]) *cobra.Command {
 			err = c.createAll(cmd, a, args, body)
 		}
 		if err == nil && c.bans {
-			a.preview(cmd, previewBan, args...)
+			a.preview(cmd, previewBan(*top), args...)
 		}
 		return err
 	}

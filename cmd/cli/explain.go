@@ -31,12 +31,14 @@ older requests it shows the line in the access log.`,
 	}
 	verbose := cmd.Flags().BoolP("verbose", "v", false,
 		"also show each limit's zone: green (decided locally), amber (Redis or a node was asked), red (used up)")
-	v := oneOf(newAPI(cmd), func(w io.Writer, x *firewallapi.Explained) { printExplained(w, x, *verbose) })
+	a := newAPI(cmd)
+	nameOf := func(id string) string { return a.tenantNames(cmd.Context(), id)[id] }
+	v := oneOf(a, func(w io.Writer, x *firewallapi.Explained) { printExplained(w, x, nameOf, *verbose) })
 	return v.getting(cmd, itemIn("requests"))
 }
 
 // printExplained prints what happened to the request, in order.
-func printExplained(w io.Writer, x *firewallapi.Explained, verbose bool) {
+func printExplained(w io.Writer, x *firewallapi.Explained, nameOf func(tenant string) string, verbose bool) {
 	var line map[string]any
 	_ = json.Unmarshal(x.Request, &line) // without a line, its rows are left out
 	if !verbose {
@@ -69,6 +71,9 @@ func printExplained(w io.Writer, x *firewallapi.Explained, verbose bool) {
 		fmt.Fprintf(w, "service\t%s\n", x.Because)
 	}
 	fieldsRow("identity", "auth", "tenant", "tenant_source", "tier", "subject", "key_id")
+	if id, ok := line["tenant"].(string); ok {
+		printField(w, "name", plainName(nameOf(id)))
+	}
 	if tier, ok := line["tier"].(string); ok && x.TierFrom != "" {
 		printField(w, "tier", tierText(tier, x.TierFrom, ""))
 	}

@@ -1,15 +1,10 @@
 package cli
 
 import (
-	"bufio"
 	"cmp"
-	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"net/http"
 	"net/url"
 	"os"
 	"os/signal"
@@ -17,13 +12,10 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	adminapi "sluice/node/admin/api"
 	"sluice/node/admin/logapi"
-	"sluice/telemetry/segment"
 )
 
 // logConditions are flags of sluice logs, with the same names as the parameters of the admin API.
@@ -36,6 +28,7 @@ var logConditions = map[string]string{
 	"request-id":  "with this request id",
 	"slower-than": "that took longer than this, such as 500ms",
 	"grep":        "that contain this text or regular expression (RE2)",
+	"kind":        "of the security log of this kind: " + strings.Join(logapi.EventKinds, ", "),
 }
 
 func newLogs() *cobra.Command {
@@ -45,9 +38,13 @@ func newLogs() *cobra.Command {
 		Long: `logs prints the last lines that meet all conditions, oldest first, from all nodes of the
 cluster, including compressed files. With -f it continues with new lines of all nodes until
 Ctrl-C. With -o json every line is printed as it is in the log. With --file it reads a log on
-this machine, even when no gateway runs.`,
+this machine, even when no gateway runs.
+
+The table of the security log leaves out operators' changes, unless --kind audit, --grep or
+--request-id selects them.`,
 		Example: `  sluice logs -f --status 5xx
   sluice logs --tenant acme --since 1h --slower-than 500ms
+  sluice logs security --kind waf
   sluice logs security --since 1d --grep sql -o json | jq .rule
   sluice logs --file data/access.log --request-id 01JDCN3K5T8V7XQ2M4B6A9WZ0E`,
 		ValidArgs: logapi.Names,
@@ -86,119 +83,146 @@ this machine, even when no gateway runs.`,
 		if !*node && *file == "" {
 			q.Set("scope", "cluster")
 		}
-		source, err := openLog(a.Target, log, *file, q)
-		if err != nil {
+		if err := checkKind(log, q); err != nil {
 			return err
 		}
-		table := newLogTable(cmd.OutOrStdout(), log, a.out.format == "json", !*follow)
-		return printLog(cmd.Context(), source, table, *follow)
+		call := logCall{api: a, log: log, file: *file, follow: *follow}
+		if call.hidesChanges(q) {
+			return call.printFindings(cmd, q)
+		}
+		return call.print(cmd, q)
 	}
 	return cmd
 }
 
-// logSource returns the lines that a query selects, from a gateway or a file.
-type logSource interface {
-	// search returns lines, newest first.
-	search(context.Context) ([]json.RawMessage, error)
-	// follow calls emit with lines, oldest first, until it returns false or ctx ends.
-	follow(context.Context, func([]byte) bool) error
+// checkKind rejects a --kind that no line of the log can have.
+func checkKind(log string, q url.Values) error {
+	switch {
+	case !q.Has("kind"):
+		return nil
+	case log != "security":
+		return Usagef("--kind is only for sluice logs security")
+	case !slices.Contains(logapi.EventKinds, q.Get("kind")):
+		return Usagef("--kind must be one of %s", strings.Join(logapi.EventKinds, ", "))
+	}
+	return nil
 }
 
-// openLog returns the lines of a file, or without one those of the gateway.
-func openLog(target *Target, log, file string, v url.Values) (logSource, error) {
-	if file == "" {
-		return gatewayLog{target, "/api/v1/logs/" + log, v.Encode()}, target.connect()
-	}
-	if _, err := os.Stat(file); err != nil {
-		return nil, err
-	}
-	q, faults := logapi.ParseQuery(v, time.Now(), nil)
-	if len(faults) > 0 {
-		return nil, Usagef("--%s: %s", strings.ReplaceAll(faults[0].Parameter, "_", "-"), faults[0].Detail)
-	}
-	if !v.Has("limit") {
-		q.Limit = 0
-	}
-	return fileLog{file, q}, nil
+// logCall is one run of sluice logs.
+type logCall struct {
+	api       api
+	log, file string
+	follow    bool
 }
 
-func printLog(ctx context.Context, source logSource, table *logTable, follow bool) error {
-	if follow {
-		ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
-		defer stop()
-		err := source.follow(ctx, table.line)
-		if ctx.Err() != nil {
-			return nil // the user has ended it
-		}
-		return cmp.Or(err, table.err)
+// hidesChanges reports whether operators' changes are left out, so that one large change cannot push the findings out
+// of the table. Whoever searches for a kind, a text or a request gets all matches.
+func (l logCall) hidesChanges(q url.Values) bool {
+	searches := slices.ContainsFunc([]string{"kind", "grep", "request_id"}, q.Has)
+	return l.log == "security" && l.api.out.format == "table" && !searches
+}
+
+// printFindings prints the security log without operators' changes, and says how many there are.
+func (l logCall) printFindings(cmd *cobra.Command, q url.Values) error {
+	const leftOut = "note: This leaves out %s by operators; see --kind audit.\n"
+	if l.follow {
+		fmt.Fprintf(cmd.ErrOrStderr(), leftOut, "changes")
 	}
-	lines, err := source.search(ctx)
+	findings := maps.Clone(q)
+	findings.Set("audit", "false")
+	err := l.print(cmd, findings)
+	if rejectsParameter(err, "audit") {
+		l.api.operator.warn("This node's version cannot leave out operators' changes. Select findings with --kind.")
+		return l.print(cmd, q)
+	}
+	if err != nil || l.follow {
+		return err
+	}
+	if changes := l.countChanges(cmd, q); changes != "" {
+		fmt.Fprintf(cmd.ErrOrStderr(), leftOut, changes)
+	}
+	return nil
+}
+
+// maxCountedChanges bounds the lines that are fetched only to be counted.
+const maxCountedChanges = 1000
+
+// countChanges says in words how many of operators' changes meet the conditions. It returns "" for none.
+func (l logCall) countChanges(cmd *cobra.Command, q url.Values) string {
+	q = maps.Clone(q)
+	q.Set("kind", "audit")
+	q.Set("limit", strconv.Itoa(maxCountedChanges))
+	page, err := l.search(cmd, q)
+	switch {
+	case err != nil:
+		return "an unknown number of changes"
+	case len(page.Items) == 0:
+		return ""
+	case page.Next != "":
+		return "at least " + plural(len(page.Items), "change")
+	}
+	return plural(len(page.Items), "change")
+}
+
+func (l logCall) search(cmd *cobra.Command, q url.Values) (logapi.Page, error) {
+	source, err := openLog(l.api.Target, l.log, l.file, q)
+	if err != nil {
+		return logapi.Page{}, err
+	}
+	return source.search(cmd.Context())
+}
+
+// print prints the lines that meet the conditions.
+func (l logCall) print(cmd *cobra.Command, q url.Values) error {
+	table := newLogTable(cmd.OutOrStdout(), l.log, l.api.out.format == "json", !l.follow)
+	if l.follow {
+		return l.printFollowing(cmd, q, table)
+	}
+	page, err := l.search(cmd, q)
 	if err != nil {
 		return err
 	}
-	table.hideEmptyColumns(lines)
-	for _, line := range slices.Backward(lines) {
+	if len(page.Missing) > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "no answer from %s: their lines are missing\n", strings.Join(page.Missing, ", "))
+	}
+	if l.file == "" && isInteractive(cmd.OutOrStdout()) {
+		table.names = l.api.tenantNames(cmd.Context(), tenantsIn(page.Items)...)
+	}
+	table.hideEmptyColumns(page.Items)
+	for _, line := range slices.Backward(page.Items) {
 		if !table.line(line) {
 			break
 		}
 	}
-	return table.end()
-}
-
-// gatewayLog reads a log through a gateway's admin API.
-type gatewayLog struct {
-	*Target
-	resource, query string
-}
-
-func (l gatewayLog) search(ctx context.Context) ([]json.RawMessage, error) {
-	var page logapi.Page
-	err := l.get(ctx, l.resource+"?"+l.query, &page)
-	if len(page.Missing) > 0 {
-		fmt.Fprintf(os.Stderr, "no answer from %s: their lines are missing\n", strings.Join(page.Missing, ", "))
+	if err := table.end(); err != nil {
+		return err
 	}
-	return page.Items, err
+	if page.Next != "" {
+		l.api.noteEarlier(cmd, plural(len(page.Items), "line"))
+	}
+	return nil
 }
 
-func (l gatewayLog) follow(ctx context.Context, emit func([]byte) bool) error {
-	r, err := l.request(ctx, http.MethodGet, l.resource+"/follow?"+l.query, nil)
+func (l logCall) printFollowing(cmd *cobra.Command, q url.Values, table *logTable) error {
+	source, err := openLog(l.api.Target, l.log, l.file, q)
 	if err != nil {
 		return err
 	}
-	resp, err := l.http.Do(r)
-	if err != nil {
-		return l.unreachable(err)
+	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	err = source.follow(ctx, table.line)
+	if ctx.Err() != nil {
+		return nil // the user has ended it
 	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		text, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<20)) // otherwise the status is reported
-		return l.failure(resp, text, nil)
-	}
-	l.operator.warn(resp.Header[adminapi.WarningHeader]...)
-	lines := bufio.NewScanner(resp.Body)
-	lines.Buffer(make([]byte, 64<<10), 16<<20) // lines of the payload log are long
-	for lines.Scan() {
-		if len(lines.Bytes()) > 0 && !emit(lines.Bytes()) { // an empty line keeps the connection alive
-			return nil
+	return cmp.Or(err, table.err)
+}
+
+func tenantsIn(lines []json.RawMessage) (ids []string) {
+	for _, line := range lines {
+		var fields struct{ Tenant string }
+		if json.Unmarshal(line, &fields) == nil && fields.Tenant != "" {
+			ids = append(ids, fields.Tenant)
 		}
 	}
-	return cmp.Or(lines.Err(), errors.New("the gateway has ended the stream"))
-}
-
-// fileLog reads a log file on this machine.
-type fileLog struct {
-	path  string
-	query segment.Query
-}
-
-func (f fileLog) search(ctx context.Context) (lines []json.RawMessage, err error) {
-	_, err = segment.Search(ctx, f.path, f.query, logapi.InLog, func(line []byte) bool {
-		lines = append(lines, slices.Clone(line))
-		return true
-	})
-	return lines, err
-}
-
-func (f fileLog) follow(ctx context.Context, emit func([]byte) bool) error {
-	return segment.Follow(ctx, f.path, f.query, logapi.InLog, emit)
+	return ids
 }

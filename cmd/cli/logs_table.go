@@ -20,6 +20,7 @@ type logTable struct {
 	columns   []logColumn
 	raw       bool
 	t         *tabwriter.Writer // nil: lines are printed one by one, in columns of fixed width
+	names     map[string]string // of tenants, by id
 	hasHeader bool
 	err       error // of a write
 }
@@ -112,6 +113,9 @@ func (l *logTable) line(line []byte) bool {
 		if !l.hasHeader {
 			l.hasHeader = true
 			l.row(func(c logColumn) string { return c.title })
+		}
+		if id, ok := fields["tenant"].(string); ok {
+			fields["tenant"] = nameWithID(l.names[id], id)
 		}
 		l.row(func(c logColumn) string { return c.text(fields) })
 	}

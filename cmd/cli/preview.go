@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/conf"
+	adminapi "sluice/node/admin/api"
 	"sluice/node/admin/banapi"
 	"sluice/node/admin/usageapi"
 	"sluice/tenant/preview"
@@ -32,18 +33,52 @@ func (a api) preview(cmd *cobra.Command, print previewer, names ...string) {
 	}
 }
 
-func previewBan(ctx context.Context, t *Target, w io.Writer, target string) error {
-	var p banapi.Preview
-	if err := t.get(ctx, withQuery("/api/v1/bans:preview", "target", target), &p); err != nil {
-		return err
+// addPreviewTop adds the flag for the length of a preview's lists.
+func addPreviewTop(cmd *cobra.Command) *int {
+	return cmd.Flags().Int("top", 20, "with --dry-run: how many of the affected callers to list")
+}
+
+// topParameter returns the value nearest to top that the API accepts.
+func topParameter(top int) string { return fmt.Sprint(min(max(top, 1), adminapi.MaxPreviewTop)) }
+
+// printRest ends a list of a preview that has only the first of total callers.
+func printRest(w io.Writer, listed, total int) {
+	switch {
+	case listed >= total:
+	case total > adminapi.MaxPreviewTop:
+		fmt.Fprintf(w, "  and %d more; --top lists up to %d\n", total-listed, adminapi.MaxPreviewTop)
+	default:
+		fmt.Fprintf(w, "  and %d more; --top %d lists them\n", total-listed, total)
 	}
+}
+
+// previewBan returns the previewer that lists the top callers whom a ban would have hit.
+func previewBan(top int) previewer {
+	return func(ctx context.Context, t *Target, w io.Writer, target string) error {
+		var p banapi.Preview
+		path := withQuery("/api/v1/bans:preview", "target", target)
+		err := t.get(ctx, withQuery(path, "top", topParameter(top)), &p)
+		if rejectsParameter(err, "top") {
+			err = t.get(ctx, path, &p)
+		}
+		if err != nil {
+			return err
+		}
+		var tenants []string
+		for _, tenant := range p.Hit["tenant"] {
+			tenants = append(tenants, tenant.Value)
+		}
+		printBanPreview(w, &p, t.tenantNames(ctx, tenants...))
+		return nil
+	}
+}
+
+func printBanPreview(w io.Writer, p *banapi.Preview, names map[string]string) {
 	fmt.Fprintf(w, "In the last 15 minutes, a ban of %s would have matched %d successful and %s.\n",
 		p.Target, p.Total.Good, plural(int(p.Total.Refused+p.Total.Failed), "unsuccessful request"))
 	for _, kind := range []string{"tenant", "key", "subject", "address"} { // only the widest identity that they have
-		for _, caller := range p.Hit[kind] {
-			fmt.Fprintf(w, "  %s %s: %d successful\n", kind, caller.Value, caller.Good)
-		}
 		if len(p.Hit[kind]) > 0 {
+			printHitCallers(w, p, kind, names)
 			break
 		}
 	}
@@ -54,7 +89,19 @@ func previewBan(ctx context.Context, t *Target, w io.Writer, target string) erro
 	if p.Self {
 		fmt.Fprintln(w, "This ban includes your own address.")
 	}
-	return nil
+}
+
+func printHitCallers(w io.Writer, p *banapi.Preview, kind string, names map[string]string) {
+	for _, caller := range p.Hit[kind] {
+		fmt.Fprintf(w, "  %s %s: %d successful\n", kind, nameWithID(names[caller.Value], caller.Value), caller.Good)
+	}
+	printRest(w, len(p.Hit[kind]), p.HitTotal[kind])
+	switch {
+	case p.HitTotal == nil:
+		fmt.Fprintln(w, "This node's version lists only the five busiest callers, so there may be more.")
+	case slices.Contains(p.Cut, kind):
+		fmt.Fprintln(w, "The nodes have reported only their busiest callers. For the others, preview a narrower target.")
+	}
 }
 
 // previewTier returns the previewer of a tier whose first limit changes from was to quota.
@@ -82,23 +129,19 @@ func previewTier(quota members, was store.Limit) previewer {
 	}
 }
 
-// previewedTenants is the number of tenants that the preview of a limit prints.
-const previewedTenants = 20
-
 // previewLimit returns the previewer that compares one limit of a changed tier with past usage. "" is its first limit.
-func previewLimit(changedTier members, limit string) previewer {
+func previewLimit(changedTier members, limit string, top int) previewer {
 	return func(ctx context.Context, t *Target, w io.Writer, tier string) error {
 		var r preview.Result
-		path := withQuery(resource("tiers", tier)+"/preview", "limit_name", limit)
+		path := withQuery(resource("tiers", tier)+"/preview", "limit_name", limit, "top", topParameter(top))
 		if err := t.Call(ctx, http.MethodPost, path, changedTier, &r); err != nil {
 			return err
 		}
 		fmt.Fprintln(w, r.Summary)
 		printPreviewed(w, r.Items, r.Unit)
-		if r.Total > previewedTenants {
-			fmt.Fprintf(w, "  and %d more\n", r.Total-previewedTenants)
-		}
+		printRest(w, len(r.Items), r.Total)
 		printPreviewed(w, r.Spared, r.Unit)
+		printRest(w, len(r.Spared), r.SparedTotal)
 		for _, note := range r.Notes {
 			fmt.Fprintln(w, note)
 		}
@@ -107,11 +150,8 @@ func previewLimit(changedTier members, limit string) previewer {
 }
 
 func printPreviewed(w io.Writer, list []preview.Hit, unit string) {
-	for _, hit := range list[:min(len(list), previewedTenants)] {
-		who := hit.Tenant
-		if hit.Name != "" {
-			who = hit.Name + " (" + hit.Tenant + ")"
-		}
+	for _, hit := range list {
+		who := nameWithID(hit.Name, hit.Tenant)
 		if hit.SparedBy != "" {
 			who += ", which has " + hit.SparedBy + " for now"
 		}

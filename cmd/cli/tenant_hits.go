@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,8 +24,12 @@ limit with by: subject has rejected. It adds up all nodes, and lists the most re
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		path := withQuery("/api/v1/limit-hits",
 			"tenant", cmp.Or(args...), "name", *name, "mode", *mode, "limit", strconv.Itoa(hits.MaxReportRows))
-		v := oneOf(a, func(w io.Writer, r *hits.Report) { printHits(w, r, *name) })
-		return v.show(cmd, http.MethodGet, path, nil)
+		var r hits.Report
+		if err := a.get(cmd.Context(), path, &r); err != nil {
+			return err
+		}
+		table := a.withNames(cmd.Context(), func(w io.Writer) { printHits(w, &r, *name) })
+		return a.out.print(cmd.OutOrStdout(), r, table)
 	}
 	return cmd
 }
@@ -45,7 +48,7 @@ func printHits(w io.Writer, r *hits.Report, limitName string) {
 		fmt.Fprintln(w, "Shadow hits include requests that credits or overage would pay for.")
 	}
 	if r.More {
-		fmt.Fprintln(w, "More callers may have hit a limit than this list has room for.")
+		fmt.Fprintln(w, "More callers may have hit a limit than this list has room for. Name a tenant, or add --name.")
 	}
 	if r.Unchecked > 0 {
 		fmt.Fprintf(w, "Shadow limits have dropped %s, so their numbers may be too low. The nodes' logs say why.\n",

@@ -177,6 +177,9 @@ func printUsageParts(w io.Writer, u *logapi.UsageParts, rejected string) {
 		}
 		row(w, p.Requests, p.Used, p.Refused)
 	}
+	if u.MoreParts > 0 {
+		fmt.Fprintf(w, "and %d more; sluice logs --tenant lists their requests\n", u.MoreParts)
+	}
 	fmt.Fprintf(w, "\nby the access logs since %s\n", u.Since.Local().Format(time.DateTime))
 	if len(u.Missing) > 0 {
 		fmt.Fprintf(w, "missing: the requests of %s\n", strings.Join(u.Missing, ", "))

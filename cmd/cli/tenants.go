@@ -72,11 +72,19 @@ func tenantList(a view[store.Tenant]) *cobra.Command {
 	all := cmd.Flags().Bool("all", false, "also list tenants that have sent requests but have no stored settings")
 	withSettings := a.listing(cmd, "tenants", "query", "tier", "suspended").RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if !*all {
-			return withSettings(cmd, args)
+		known := withFlags("/api/v1/usage", cmd, "query", "tier", "suspended")
+		if *all {
+			return view[usageapi.TenantUsage]{a.api, printKnownTenants}.list(cmd, known)
 		}
-		known := view[usageapi.TenantUsage]{a.api, printKnownTenants}
-		return known.list(cmd, withFlags("/api/v1/usage", cmd, "query", "tier", "suspended"))
+		if err := withSettings(cmd, args); err != nil || a.out.format != "table" {
+			return err
+		}
+		var others struct{ Total int }
+		_ = a.get(cmd.Context(), withQuery(known, "configured", "false", "limit", "1"), &others) // only for the note
+		if others.Total > 0 {
+			fmt.Fprintf(cmd.ErrOrStderr(), "note: --all also lists %s without settings.\n", plural(others.Total, "tenant"))
+		}
+		return nil
 	}
 	return cmd
 }

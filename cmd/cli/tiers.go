@@ -48,6 +48,7 @@ func tierSet(a view[tenantapi.Tier]) *cobra.Command {
 	f.Bool("remove", false, "remove the limit that --limit names")
 	f.String("notes", "", "notes")
 	addDryRun(cmd)
+	top := addPreviewTop(cmd)
 	addOptionalReason(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		patch, err := tierLimitPatch(cmd)
@@ -78,7 +79,7 @@ func tierSet(a view[tenantapi.Tier]) *cobra.Command {
 		}
 		a.preview(cmd, previewTier(limits[0], now.Limit), args[0])
 		if len(patch) > 0 {
-			a.preview(cmd, previewLimit(body, textOf(cmd, "limit")), args[0])
+			a.preview(cmd, previewLimit(body, textOf(cmd, "limit"), *top), args[0])
 		}
 		return nil
 	}

@@ -22,13 +22,15 @@ import (
 // topView has the data for one update of sluice top.
 type topView struct {
 	liveapi.LiveTraffic
-	Bans   []topBan   `json:"bans"`
-	Alerts []topAlert `json:"alerts"`
+	Bans     []topBan   `json:"bans"`
+	Alerts   []topAlert `json:"alerts"`
+	MoreBans bool       `json:"more_bans,omitempty"` // Bans is only the first page
 
 	Degraded []trouble `json:"degraded"` // problems of the nodes
 
 	rates     []float64 // rate of all requests in each step up to now, for the curve
 	curveTime time.Duration
+	names     map[string]string // of the tenants, by id
 }
 
 // topBan and topAlert are the parts of these resources that top shows.
@@ -221,6 +223,11 @@ func fetchTop(ctx context.Context, target *Target, o *topOptions) (*topView, err
 	if err != nil {
 		return nil, err
 	}
+	var tenants []string
+	for _, t := range v.Tenants {
+		tenants = append(tenants, t.Name)
+	}
+	v.names = target.tenantNames(ctx, tenants...)
 	var past liveapi.TrafficHistory
 	q.Set("window", v.curveTime.String())
 	q.Del("top")
@@ -236,10 +243,14 @@ func fetchTop(ctx context.Context, target *Target, o *topOptions) (*topView, err
 			}
 		}
 	}
-	bans := struct{ Items *[]topBan }{&v.Bans}
+	bans := struct {
+		Items *[]topBan
+		Next  string
+	}{Items: &v.Bans}
 	if err := target.get(ctx, "/api/v1/bans?limit=1000", &bans); err != nil && statusOf(err) != http.StatusNotFound {
 		return nil, err
 	}
+	v.MoreBans = bans.Next != ""
 	alerts := struct{ Items *[]topAlert }{&v.Alerts}
 	err = target.get(ctx, "/api/v1/alerts?limit=1000&state=active", &alerts)
 	if err != nil && statusOf(err) != http.StatusNotFound {

@@ -17,6 +17,7 @@ import (
 // topScreen draws a topView.
 type topScreen struct {
 	width, rows int // width in characters; rows of each list
+	nameRoom    int // characters that the numbers leave free for the names of tenants
 	colour      bool
 	keys        bool // keys can be read
 	order       int  // index in topOrders
@@ -80,6 +81,10 @@ func (s *topScreen) paint(how, text string) string {
 // draw returns the view for a terminal of that size.
 func (s *topScreen) draw(v *topView, height, width int) string {
 	s.width = width
+	s.nameRoom = 0
+	if len(v.names) > 0 {
+		s.nameRoom = width / 5
+	}
 	taken := 9 + listHeight(len(v.Alerts)) + listHeight(len(v.Bans)) + listHeight(len(v.Degraded))
 	s.rows = max(3, (height-taken)/2-2)
 	lines := s.lines(v)
@@ -117,17 +122,19 @@ func (s *topScreen) lines(v *topView) []string {
 	for _, t := range append(slices.Clip(routes), tenants...) {
 		name = max(name, utf8.RuneCountInString(t.Name))
 	}
-	lines = append(lines, s.traffic("ROUTE", routes, len(v.Routes), name, v.Seconds)...)
-	lines = append(lines, s.traffic("TENANT", tenants, len(v.Tenants), name, v.Seconds)...)
+	lines = append(lines, s.traffic("ROUTE", routes, name, v.Seconds)...)
+	lines = append(lines, s.tableEnd("route", len(routes), len(v.Routes)+v.MoreRoutes)...)
+	lines = append(lines, s.withNames(s.traffic("TENANT", tenants, name, v.Seconds), tenants, v.names)...)
+	lines = append(lines, s.tableEnd("tenant", len(tenants), len(v.Tenants)+v.MoreTenants)...)
 	if n := len(v.Degraded); n > 0 {
-		lines = append(lines, s.paint(bold, "DEGRADED"))
+		lines = append(lines, s.listTitle("DEGRADED", n, "status"))
 		for _, t := range v.Degraded[:min(n, maxListed)] {
 			lines = append(lines, s.paint(red, cut(singleLine(t.String()), s.width)))
 		}
 		lines = append(lines, "")
 	}
 	if n := len(v.Alerts); n > 0 {
-		lines = append(lines, s.paint(bold, cut(plural(n, "alert"), s.width)))
+		lines = append(lines, s.listTitle(plural(n, "alert"), n, "alert list"))
 		for _, a := range v.Alerts[:min(n, maxListed)] {
 			text := fmt.Sprintf("%s  %s %s since %s", a.Summary, a.Rule, a.State, a.Since.Local().Format(time.TimeOnly))
 			lines = append(lines, s.paint(red, cut(singleLine(text), s.width)))
@@ -135,13 +142,25 @@ func (s *topScreen) lines(v *topView) []string {
 		lines = append(lines, "")
 	}
 	if n := len(v.Bans); n > 0 {
-		lines = append(lines, s.paint(bold, cut(plural(n, "ban"), s.width)))
+		title := plural(n, "ban")
+		if v.MoreBans {
+			title = "more than " + title
+		}
+		lines = append(lines, s.listTitle(title, n, "ban list"))
 		for _, b := range v.Bans[:min(n, maxListed)] {
 			text := fmt.Sprintf("%s  until %s  %s", b.Target, b.Until.Local().Format(time.DateTime), b.Reason)
 			lines = append(lines, cut(singleLine(text), s.width))
 		}
 	}
 	return lines
+}
+
+// listTitle returns the title of a list of n items. If some are not shown, it names the command that shows them.
+func (s *topScreen) listTitle(title string, n int, command string) string {
+	if n > maxListed {
+		title += fmt.Sprintf(" (the first %d; sluice %s shows all)", maxListed, command)
+	}
+	return s.paint(bold, cut(title, s.width))
 }
 
 // head returns the first line: the nodes, the time, and the keys.
@@ -202,14 +221,14 @@ func (s *topScreen) visibleRows(list []liveapi.Traffic) []liveapi.Traffic {
 	return list
 }
 
-// traffic returns a table of routes or tenants, and a blank line. all is how many there are, shown or not.
-func (s *topScreen) traffic(title string, shown []liveapi.Traffic, all, name int, seconds float64) []string {
+// traffic returns a table of routes or tenants.
+func (s *topScreen) traffic(title string, shown []liveapi.Traffic, name int, seconds float64) []string {
 	if len(shown) == 0 {
 		return nil
 	}
 	const cell = 9 // with the blank before it
 	name = min(name, max(s.width-3*cell, 12))
-	columns := topColumns[:min(len(topColumns), max(0, (s.width-name)/cell))]
+	columns := topColumns[:min(len(topColumns), max(0, (s.width-name-s.nameRoom)/cell))]
 	head := pad(title, name)
 	for _, c := range columns {
 		head += fmt.Sprintf("%*s", cell, c.title)
@@ -227,10 +246,35 @@ func (s *topScreen) traffic(title string, shown []liveapi.Traffic, all, name int
 		}
 		lines = append(lines, line)
 	}
-	if more := all - len(shown); more > 0 {
-		lines = append(lines, s.paint(faint, fmt.Sprintf("and %d more", more)))
+	return lines
+}
+
+// withNames adds the names to the table of tenants, as its last column.
+func (s *topScreen) withNames(table []string, shown []liveapi.Traffic, names map[string]string) []string {
+	if len(table) == 0 || len(names) == 0 {
+		return table
 	}
-	return append(lines, "")
+	room := s.width - visibleWidth(table[0])
+	if room < len("  NAME") {
+		return table
+	}
+	table[0] += s.paint(bold, "  NAME")
+	for i, t := range shown {
+		table[i+1] += cut("  "+orDash(plainName(names[t.Name])), room)
+	}
+	return table
+}
+
+// tableEnd returns the lines below a table that shows some of all routes or tenants.
+func (s *topScreen) tableEnd(kind string, shown, all int) []string {
+	switch all {
+	case 0:
+		return nil
+	case shown:
+		return []string{""}
+	}
+	rest := fmt.Sprintf("and %d more; see sluice usage --by %s", all-shown, kind)
+	return []string{s.paint(faint, cut(rest, s.width)), ""}
 }
 
 // singleLine returns text without line breaks and control characters.

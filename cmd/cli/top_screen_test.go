@@ -21,6 +21,8 @@ func TestTopFitsTheTerminal(t *testing.T) {
 	refused := telemetry.Reason{Name: "configuration", Reason: "was refused: " + strings.Repeat("long ", 40)}
 	v.Degraded = []trouble{{Nodes: []string{"gw-1", "gw-3"}, Reason: refused}}
 	v.Tenants = []liveapi.Traffic{{Name: "acme\x1b[2J\nor"}}
+	v.names = map[string]string{"acme\uFFFD[2J or": "Acme\x1b[2J\n" + strings.Repeat("x", 200)}
+	v.MoreTenants = 300
 	for _, size := range [][2]int{{24, 80}, {50, 200}, {10, 30}, {5, 12}} {
 		s := topScreen{colour: true, keys: true}
 		lines := strings.Split(s.draw(v, size[0], size[1]), "\x1b[K\r\n")
@@ -36,6 +38,7 @@ func TestTopFitsTheTerminal(t *testing.T) {
 	plain := strings.Join((&topScreen{width: 120, rows: 5}).lines(v), "\n")
 	for _, want := range []string{
 		"no answer from gw-2", "acme\uFFFD[2J or", "and 45 more", "50 alerts", "gw-1 gw-3: configuration: was refused",
+		"and 300 more; see sluice usage --by tenant", "50 bans (the first 5; sluice ban list",
 		"50.0%", "12345", "█ last 1m, at most 7.0 req/s",
 	} {
 		if !strings.Contains(plain, want) {

@@ -75,7 +75,8 @@ standard error; in JSON and YAML it is under notes.`
 		case "invoice":
 			err = report.WriteInvoice(cmd.OutOrStdout(), *decimalComma)
 		default:
-			err = out.print(cmd.OutOrStdout(), report, func(w io.Writer) { printReport(w, report) })
+			table := target.withNames(cmd.Context(), func(w io.Writer) { printReport(w, report) })
+			err = out.print(cmd.OutOrStdout(), report, table)
 		}
 		if out.format != "json" && out.format != "yaml" {
 			printReportNotes(printable{cmd.ErrOrStderr()}, report, *asClosed)

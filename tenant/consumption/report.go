@@ -127,6 +127,19 @@ func (m *Meter) read(ctx context.Context, q *usage.Query) (*usage.Tally, error) 
 	return m.store.Usage(ctx, q, m.now())
 }
 
+// HasUsage reports whether the database has usage of a tenant from the last year; it is false if that cannot be read.
+// Unlike a report, it waits neither for other nodes nor for other reports.
+func (m *Meter) HasUsage(ctx context.Context, tenant string) bool {
+	now := m.now()
+	lastYear := now.AddDate(-1, 0, 0).Format(time.DateOnly)
+	q, err := usage.ParseQuery(url.Values{"tenant": {tenant}, "by": {"tenant"}, "from": {lastYear}}, m.zone(), now)
+	if err != nil {
+		return false
+	}
+	tally, err := m.store.Usage(ctx, q, now)
+	return err == nil && len(tally.Report().Rows) > 0
+}
+
 // Report returns the usage of all nodes that the parameters of the API ask for. Its errors include
 // *usage.ParameterError, usage.ErrTooLarge and store.ErrDown.
 func (m *Meter) Report(ctx context.Context, parameters url.Values) (*usage.Report, error) {

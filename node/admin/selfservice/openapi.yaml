@@ -118,6 +118,7 @@ paths:
                 properties:
                   items: {type: array, items: {$ref: "#/components/schemas/Request"}}
                   complete: {type: boolean, description: "false: some may be missing."}
+                  more: {type: boolean, description: "The list ends at limit. For earlier requests, set until."}
   /api/v1/requests/{id}:
     get:
       operationId: explainRequest

@@ -147,6 +147,7 @@ func (c ownLines) ownExpiredKey(line *loggedRequest) *store.Key {
 type ownRequests struct {
 	Items    []ownRequest `json:"items"`
 	Complete bool         `json:"complete"`
+	More     bool         `json:"more,omitempty"`
 }
 
 // Bounds of the list of a tenant's requests.
@@ -173,6 +174,7 @@ func listOwnRequests(c ownLines) error {
 		return err
 	}
 	requests := ownRequests{Items: []ownRequest{}, Complete: len(page.Missing) == 0 && !page.Sample}
+	requests.More = page.Next != ""
 	for _, text := range page.Items {
 		line, _ := c.ownLine(text)
 		requests.Items = append(requests.Items, c.ownRequestOf(&line, nil))

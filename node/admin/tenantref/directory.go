@@ -8,7 +8,6 @@ import (
 
 	"sluice/node/admin/api"
 	"sluice/node/admin/logapi"
-	"sluice/telemetry/usage"
 	"sluice/tenant/login/session"
 	"sluice/tenant/store"
 	"sluice/waf/bans"
@@ -21,7 +20,7 @@ type Resolver struct {
 	Sessions  *session.Store
 	Bans      *bans.Registry
 	LogNodes  func() []logapi.Node
-	Reports   func(context.Context, url.Values) (*usage.Report, error) // nil when usage is off
+	HasUsage  func(ctx context.Context, tenant string) bool // nil when usage is off
 }
 
 // Directory knows the tenants without asking the database.

@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"time"
 
 	"sluice/node/admin/api"
 	"sluice/node/admin/logapi"
@@ -77,7 +76,7 @@ func (r *Resolver) selectTenant(c *api.Call, text string, by selection) (string,
 	case r.Directory.KnownHere(text):
 		return text, nil
 	}
-	stored, named, _ := r.findInDatabase(c, text) // without the database, the memory of this node decides
+	stored, named, err := r.findInDatabase(c, text) // without the database, the memory of this node decides
 	if stored {
 		return text, nil
 	}
@@ -92,7 +91,9 @@ func (r *Resolver) selectTenant(c *api.Call, text string, by selection) (string,
 	if len(named) > 0 {
 		warning = isAName(text, named)
 	}
-	if warning != "" && r.knownElsewhere(c, text) {
+	// A change says that its tenant is new. That alone is not worth a second wait for a database that has failed.
+	saysUnknown := warning != "" || (api.Mutates(c.R.Method) && err == nil)
+	if saysUnknown && r.knownElsewhere(c, text) {
 		return text, nil
 	}
 	if len(named) > 0 && by == byIDThenName {
@@ -243,12 +244,7 @@ func (r *Resolver) knownElsewhere(c *api.Call, id string) bool {
 	if r.Directory.KnownInCluster(ctx, id) {
 		return true
 	}
-	if r.Reports == nil {
-		return false
-	}
-	lastYear := time.Now().AddDate(-1, 0, 0).Format(time.DateOnly)
-	report, err := r.Reports(ctx, url.Values{"tenant": {id}, "by": {"tenant"}, "from": {lastYear}})
-	return err == nil && len(report.Rows) > 0
+	return r.HasUsage != nil && r.HasUsage(ctx, id)
 }
 
 // inAccessLogs reports whether a short search finds a request of the tenant.

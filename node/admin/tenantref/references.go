@@ -20,6 +20,7 @@ var (
 	urgentCalls = []string{
 		"POST /api/v1/tenants/{id}/suspend", "POST /api/v1/tenants/{id}/resume", "POST /api/v1/sessions:end",
 		"POST /api/v1/bans", "GET /api/v1/bans:preview", "GET /api/v1/bans/{target}", "DELETE /api/v1/bans/{target}",
+		"POST /api/v1/captures",
 	}
 	// grantingCalls grant access on behalf of a tenant. So does adding an OAuth client to it: see [CheckNewClients].
 	grantingCalls = []string{"POST /api/v1/keys", "POST /api/v1/domains"}

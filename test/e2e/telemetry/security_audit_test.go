@@ -153,7 +153,7 @@ func TestAuditLinesSayWhoChangedWhat(t *testing.T) {
 	if got := call("logs", "security", "--grep", "acme"); !strings.Contains(got, fmt.Sprint(e["target"], " by bootstrap")) {
 		t.Errorf("the table lacks the target or the operator:\n%s", got)
 	}
-	if got := call("logs", "security"); strings.Contains(got, "waf:test") {
+	if got := call("logs", "security", "--kind", "audit"); strings.Contains(got, "waf:test") {
 		t.Errorf("a dry run has a line:\n%s", got)
 	}
 }
