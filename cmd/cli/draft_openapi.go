@@ -44,11 +44,12 @@ func (f *newFile) fromDocument(cmd *cobra.Command, from string, compile func(*co
 	if err != nil {
 		return fmt.Errorf("read the OpenAPI document: %w", err)
 	}
-	var healthChecks []string
+	var probed openapi.Probed
 	if served {
-		healthChecks = findHealthChecks(cmd.Context(), from)
+		probed.HealthChecks = findHealthChecks(cmd.Context(), from)
+		probed.Strip = findPrefixToStrip(cmd.Context(), from)
 	}
-	d, notes, err := openapi.Read(from, text, healthChecks)
+	d, notes, err := openapi.Read(from, text, probed)
 	if err != nil {
 		return err
 	}

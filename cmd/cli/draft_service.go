@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/http"
 	"net/url"
 	"regexp"
 	"strings"
@@ -77,6 +78,49 @@ func documentOfDocsPage(ctx context.Context, service *url.URL) string {
 		return string(found[1])
 	}
 	return ""
+}
+
+// findPrefixToStrip returns the prefix that a service expects a proxy to remove, as with uvicorn's --root-path, or "".
+// Such a service links to its document with the prefix, but does not serve it there. The document cannot tell: its
+// servers are the same if the service does serve its operations below the prefix.
+func findPrefixToStrip(ctx context.Context, document string) string {
+	at, err := url.Parse(document)
+	if err != nil {
+		return ""
+	}
+	link := targetOfRedirect(ctx, onSameHost(at, at.Path+"/"))
+	if link == "" {
+		link = documentOfDocsPage(ctx, at)
+	}
+	prefix, isDocument := strings.CutSuffix(link, at.Path)
+	if !isDocument || prefix == "" {
+		return ""
+	}
+	if _, err := readDocument(ctx, onSameHost(at, link), true); err == nil {
+		return ""
+	}
+	return prefix
+}
+
+// targetOfRedirect returns the path to which a URL redirects, or "".
+func targetOfRedirect(ctx context.Context, address string) string {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil {
+		return ""
+	}
+	client := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	resp, err := client.Do(r)
+	if err != nil {
+		return ""
+	}
+	resp.Body.Close()
+	target, err := resp.Location()
+	if err != nil {
+		return ""
+	}
+	return target.Path
 }
 
 // usualHealthChecks are paths that services often leave out of their document.

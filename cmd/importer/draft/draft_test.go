@@ -542,7 +542,8 @@ func TestOpenAPI(t *testing.T) {
 	document := "\ufeff" + `{"openapi": "3.1.0", "info": {"title": "Items \ud83d\ude00", "version": "1"}, "servers": [{"url": "/api"}],
 	 "paths": {"/items/{item_id}": {"get": {"security": [{"bearer": []}], "responses": {}}, "delete": {"security": [{"bearer": []}], "responses": {}}},
 	           "/health": {"get": {"responses": {}}}, "/files/{file_path}": {"get": {"responses": {}}}}}`
-	d, _, err := openapi.Read("http://127.0.0.1:8000/openapi.json", []byte(document), []string{"/readyz"})
+	probed := openapi.Probed{HealthChecks: []string{"/readyz"}}
+	d, _, err := openapi.Read("http://127.0.0.1:8000/openapi.json", []byte(document), probed)
 	wants(t, made(t, d, err),
 		"Items: {upstreams: ['http://127.0.0.1:8000'], openapi: {url: auto, undocumented: pass}}",
 		"- {path: '/api/items/{item_id}', service: Items, auth: none}",
@@ -557,10 +558,10 @@ func TestOpenAPI(t *testing.T) {
 	if err := os.WriteFile(file, []byte(document), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	d, _, err = openapi.Read(file, []byte(document), nil)
+	d, _, err = openapi.Read(file, []byte(document), openapi.Probed{})
 	wants(t, made(t, d, err), "- {path: '/api/items/{item_id}', service: Items}", "- {path: /*, service: Items}")
 
-	if _, _, err := openapi.Read("old.json", []byte(`{"swagger": "2.0"}`), nil); err == nil || !strings.Contains(err.Error(), "Swagger 2.0") {
+	if _, _, err := openapi.Read("old.json", []byte(`{"swagger": "2.0"}`), openapi.Probed{}); err == nil || !strings.Contains(err.Error(), "Swagger 2.0") {
 		t.Errorf("a Swagger document: %v", err)
 	}
 }

@@ -266,7 +266,7 @@ func TestAServerURLWithVariablesHasARemark(t *testing.T) {
 	} {
 		document := `{"openapi": "3.1.0", "info": {"title": "a", "version": "1"}, "servers": [{"url": "` + url + `"}],
 			"paths": {"/a": {"get": {"responses": {}}}}}`
-		d, _, err := openapi.Read(write(t, "openapi.json", document), []byte(document), nil)
+		d, _, err := openapi.Read(write(t, "openapi.json", document), []byte(document), openapi.Probed{})
 		if said := remarksOf(t, d, err); strings.Contains(said, "has variables") != want {
 			t.Errorf("%s: the remarks are %q, want one: %v", url, said, want)
 		}
@@ -294,7 +294,7 @@ func TestTheGatewayTakesNoPortOfItsService(t *testing.T) {
 		"app.test:8080":  "- {address: '127.0.0.1:8080'}",
 		"127.0.0.1:9090": "admin: {address: '127.0.0.1:9091'}",
 	} {
-		d, _, err := openapi.Read("http://"+service+"/openapi.json", []byte(document), nil)
+		d, _, err := openapi.Read("http://"+service+"/openapi.json", []byte(document), openapi.Probed{})
 		wants(t, made(t, d, err), want)
 	}
 	d, err := imported(t, strings.Replace(kongApp, "//app", "//localhost:8000", 1)+"  routes: [{paths: [/]}]")

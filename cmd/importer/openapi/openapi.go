@@ -22,14 +22,19 @@ var methods = []string{"get", "put", "post", "delete", "options", "head", "patch
 const NoAuthentication = "All callers are anonymous. To turn authentication on, name an issuer below auth in the " +
 	"file, and remove auth: none from the routes."
 
+// Probed is what a running service has shown beyond its document.
+type Probed struct {
+	HealthChecks []string // paths that the document may not have
+	Strip        string   // a prefix that the service has in its links, and that it expects a proxy to remove
+}
+
 // Read returns a draft with a route for each path in the document and one for all other paths, and sentences about it
 // for the user. from is the URL or the file that it came from: a service that serves its document is the upstream.
-// healthChecks are paths of the service that the document may not have.
 //
 // A service that serves its document works without a gateway, so it checks credentials itself, and the routes leave
 // that to it. A file may describe what another gateway has checked. So its protected operations require a credential,
 // and then all other paths do, too, because a service may take /Admin or /admin/ for /admin.
-func Read(from string, text []byte, healthChecks []string) (d *draft.Draft, notes []string, _ error) {
+func Read(from string, text []byte, probed Probed) (d *draft.Draft, notes []string, _ error) {
 	if _, err := openapi.Parse(text); err != nil { // it has the better messages
 		return nil, nil, fmt.Errorf("%s: %w", from, err)
 	}
@@ -53,12 +58,20 @@ func Read(from string, text []byte, healthChecks []string) (d *draft.Draft, note
 	}}
 
 	routes := documentedRoutes(root, base)
-	for _, path := range healthChecks {
+	strips := probed.Strip != "" && strings.HasPrefix(base+"/", probed.Strip+"/")
+	if strips {
+		for i := range routes {
+			routes[i].strip = probed.Strip
+		}
+		notes = append(notes, "The service has the root path "+probed.Strip+", so the routes remove it with strip.")
+	}
+	for _, path := range probed.HealthChecks {
 		routes.add(route{path: path, auth: "none", health: true})
 	}
 	var health, open, protected []*draft.Route
 	for _, r := range routes.withOtherSlash() {
 		e := &draft.Route{Value: conf.Route{Path: r.path, Methods: r.methods, Service: name, Auth: r.auth}}
+		e.Value.Strip = r.strip
 		switch {
 		case r.auth != "none":
 			protected = append(protected, e)
@@ -89,6 +102,12 @@ func Read(from string, text []byte, healthChecks []string) (d *draft.Draft, note
 	d.Routes = slices.Concat(health, open, protected)
 	if !routes.has(route{path: "/*"}) {
 		d.Routes = append(d.Routes, rest)
+	}
+	if below := draft.Below(probed.Strip); strips && !routes.has(route{path: below}) {
+		d.Routes = append(d.Routes, &draft.Route{
+			Heading: "The same below the root path. Give both routes the same auth.",
+			Value:   conf.Route{Path: below, Service: name, Strip: probed.Strip, Auth: "none"},
+		})
 	}
 	return d, notes, nil
 }
@@ -136,6 +155,7 @@ type route struct {
 	path    string
 	methods []string // nil: all
 	auth    string
+	strip   string
 	health  bool
 }
 

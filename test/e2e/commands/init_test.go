@@ -63,6 +63,34 @@ func TestAfterInitEverythingWorksAsBefore(t *testing.T) {
 	}
 }
 
+// TestAfterInitAServiceIsReachedBelowItsPrefix covers the ways in which a document comes to have /api in its servers.
+func TestAfterInitAServiceIsReachedBelowItsPrefix(t *testing.T) {
+	t.Parallel()
+	rootPath := []string{"--root-path", "/api"}
+	for _, c := range []struct {
+		app      string
+		flags    []string
+		document string
+		paths    string
+	}{
+		{app: "plain", flags: rootPath, paths: "/api/items /api/health /api/docs /api/openapi.json /items /docs"},
+		{app: "without_docs", flags: rootPath, paths: "/api/items /items"},
+		{app: "without_redirects", flags: rootPath, paths: "/api/items /items"},
+		{app: "with_root_path", paths: "/api/items /api/openapi.json /items"},
+		{app: "mounted", document: "/api/openapi.json", paths: "/api/items /api/docs /health"},
+		{app: "mounted", flags: []string{"--root-path", "/v1"}, document: "/api/openapi.json", paths: "/v1/api/items"},
+		{app: "document_outside", paths: "/api/items /openapi.json"},
+	} {
+		t.Run(c.app, func(t *testing.T) {
+			app := testkit.StartASGI(t, filepath.Join(testkit.Root(t), "test/testdata"), "prefixes:"+c.app, c.flags...)
+			client := testkit.StartGateway(t, initialConfig(t, app.URL+c.document), nil).Client(t)
+			for path := range strings.FieldsSeq(c.paths) {
+				client.Get(path).Want(http.StatusOK)
+			}
+		})
+	}
+}
+
 func TestAfterInitTheGatewayStartsWithoutItsServiceAndEnforcesNothing(t *testing.T) {
 	t.Parallel()
 	app := httputil.NewSingleHostReverseProxy(must.Get(url.Parse(testkit.StartFastAPI(t).URL)))

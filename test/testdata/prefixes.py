@@ -1,0 +1,23 @@
+"""Applications whose clients call them below a prefix."""
+
+from fastapi import FastAPI
+
+
+def application(paths=("/items", "/health"), **settings):
+    app = FastAPI(**settings)
+    for path in paths:
+        app.add_api_route(path, lambda: "ok")
+    return app
+
+
+plain = application()
+without_docs = application(docs_url=None)
+without_redirects = application(redirect_slashes=False)
+with_root_path = application(root_path="/api")
+
+mounted = application(["/health"])
+mounted.mount("/api", application())
+
+# Its document looks like that of --root-path, but its operations really are below /api.
+document_outside = application(["/health", "/api/items"])
+document_outside.openapi = application(["/items"], servers=[{"url": "/api"}]).openapi
