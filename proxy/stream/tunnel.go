@@ -81,7 +81,9 @@ type Tunnel struct {
 func newTunnel(client, upstream net.Conn, webSocket bool) *Tunnel {
 	t := &Tunnel{client: client, upstream: upstream}
 	if webSocket {
-		t.toUpstream, t.toClient = &frameWriter{dst: upstream}, &frameWriter{dst: client}
+		// The side that sends the first close frame has ended the tunnel.
+		t.toUpstream = &frameWriter{dst: upstream, onClose: func() { t.endedBy(true) }}
+		t.toClient = &frameWriter{dst: client, onClose: func() { t.endedBy(false) }}
 	}
 	t.closeTimer = time.AfterFunc(1<<62, t.closeSides)
 	return t
@@ -180,11 +182,8 @@ func (t *Tunnel) pass(dst net.Conn, ws *frameWriter, p []byte) (err error) {
 	} else {
 		closes, err = ws.write(p)
 	}
-	if closes {
-		t.endedBy(dst == t.upstream) // the side that sent the first close frame ended it
-		if ws == t.toUpstream && t.reason.Load() != nil {
-			t.closeSides() // the client has answered the gateway's close frame: there is nothing to wait for
-		}
+	if closes && ws == t.toUpstream && t.reason.Load() != nil {
+		t.closeSides() // the client has answered the gateway's close frame: there is nothing to wait for
 	}
 	if err != nil {
 		t.endedBy(dst == t.client) // it accepts no more data

@@ -105,6 +105,7 @@ func closeFrame(code uint16, reason string, toServer bool) []byte {
 type frameWriter struct {
 	dst        net.Conn
 	closeFrame atomic.Pointer[[]byte] // ends the direction, at the next boundary; nil: it continues
+	onClose    func()                 // is called before a close frame is forwarded, and so before any response to it
 
 	mu     sync.Mutex // guards the fields below, and writing to dst
 	frames frameParser
@@ -125,6 +126,7 @@ func (w *frameWriter) write(p []byte) (closes bool, err error) {
 		to += w.frames.take(p[to:])
 		if w.frames.boundary() && w.frames.opcode == opcodeClose {
 			closes, w.closed = true, true
+			w.onClose()
 		}
 		if w.frames.boundary() && w.frames.opcode < opcodeClose && !w.ended {
 			w.hasMessage = true

@@ -127,6 +127,36 @@ func TestTheSideThatEndsATunnelIsNoted(t *testing.T) {
 	}
 }
 
+// answeringConn is a side that has responded before a write to it returns.
+type answeringConn struct {
+	net.Conn
+	respond func()
+}
+
+func (c *answeringConn) Write(p []byte) (int, error) {
+	c.respond()
+	return len(p), nil
+}
+
+func TestTheFirstCloseFrameCountsHoweverFastTheResponseIs(t *testing.T) {
+	for _, first := range []string{byClient, byUpstream} {
+		client, service := &answeringConn{respond: func() {}}, &answeringConn{respond: func() {}}
+		tunnel := newTunnel(client, service, true)
+		clientCloses := func() { _ = tunnel.pass(service, tunnel.toUpstream, closeFrame(closeInternalError, "", true)) }
+		serviceCloses := func() { _ = tunnel.pass(client, tunnel.toClient, closeFrame(closeInternalError, "", false)) }
+		if first == byClient {
+			service.respond = serviceCloses
+			clientCloses()
+		} else {
+			client.respond = clientCloses
+			serviceCloses()
+		}
+		if got := *tunnel.endedBySide.Load(); got != first {
+			t.Errorf("the tunnel was ended by the %s, want the %s", got, first)
+		}
+	}
+}
+
 // TestEndingATunnelWaitsForTheFrameInFlight ends a WebSocket in the middle of a frame. Both sides get 1001 where
 // the next frame could begin.
 func TestEndingATunnelWaitsForTheFrameInFlight(t *testing.T) {
