@@ -7,13 +7,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"sluice/internal/issuer"
-	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/test/internal/browser"
 	"sluice/test/internal/cli"
@@ -28,7 +26,7 @@ node: {name: "{{.Name}}", data_dir: "{{.Dir}}/data", drain_timeout: 1s}
 listeners: [{address: "{{.Listen}}"}]
 waf: {mode: off}
 admin: {address: "{{.Admin}}", token: operator-0123456789abcdef}
-logs: {access: {file: "{{.Dir}}/access.log"}}
+logs: {access: {file: "{{.Dir}}/access.log"{{if .OnlyFailed}}, health_checks: failed{{end}} }}
 {{if .Peers}}cluster: {bind: "{{.Gossip}}", join: [{{.Peers}}], secret: "{{.Secret}}"}{{end}}
 auth: {issuers: [{issuer: "{{.Issuer}}", audience: "https://wrong.example"}]}
 services: {app: {upstreams: ["{{.Upstream}}"]}}
@@ -50,7 +48,7 @@ func newCheckedCluster(t *testing.T, nodes int, authFailures string) *checkedClu
 	t.Cleanup(app.Close)
 	tokens := issuers.Start(t)
 	c := testkit.NewCluster(t, testkit.ClusterOptions{Nodes: nodes, Config: healthChecksConfig, Vars: map[string]any{
-		"Issuer": tokens.URL(), "Upstream": app.URL, "Rule": authFailures,
+		"Issuer": tokens.URL(), "Upstream": app.URL, "Rule": authFailures, "OnlyFailed": false,
 	}})
 	return &checkedCluster{t, c.Nodes, testkit.Bearer(issuers.Token(t, tokens, issuer.Claims{Tenant: "acme"}))}
 }
@@ -130,11 +128,7 @@ func TestAccessLogLeavesOutOnlyPassedHealthChecks(t *testing.T) {
 	t.Parallel()
 	c := newCheckedCluster(t, 1, "> 50% over 10m")
 	g := c.nodes[0]
-	config := string(must.Get(os.ReadFile(g.Config)))
-	config = strings.Replace(config, "access: {", "access: {health_checks: failed, ", 1)
-	if err := os.WriteFile(g.Config, []byte(config), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	g.Vars["OnlyFailed"] = true
 	g.Start()
 	c.send(g)
 	client := testkit.NewClient(t, g.URL)
