@@ -33,13 +33,13 @@ type Conn struct {
 	// wait. So a rapid reset attack (CVE-2023-44487) causes no more work than regular requests could.
 	maxStreams int
 
-	// The reader owns the following. It holds mu for decoder, head, block and blockOf, which the sweeper frees.
+	// The reader owns the following. It holds mu for decoder and head, which the sweeper frees.
 	in       *[inBytes]byte // nil while it would be empty
 	from, to int            // what in holds
 	decoder  *decoder
 	head     headBuilder
-	block    []byte      // the current header block; a copy, because decoder would keep a pooled buffer alive
-	blockOf  frameHeader // the first frame of a block that continues in further ones
+	block    []byte      // the fragments so far of a header block that has several frames
+	blockOf  frameHeader // the first of those frames
 	opened   uint32      // the highest stream of the client
 	first    [1]byte
 

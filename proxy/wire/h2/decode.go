@@ -33,7 +33,7 @@ func newDecoder(take func(name, value string) (wantsMore bool)) *decoder {
 	return d
 }
 
-// decode decodes a block, which it may overwrite.
+// decode decodes a block, which it may overwrite. It keeps no reference to the block.
 func (d *decoder) decode(block []byte) error {
 	d.hpack.SetEmitEnabled(true)
 	var ok bool
@@ -46,12 +46,15 @@ func (d *decoder) decode(block []byte) error {
 	if !ok || d.hpack.Close() != nil {
 		return errCompression
 	}
+	d.releaseBlock()
 	return nil
 }
 
-// forget frees the remembered literal, and the last block. The library refers to a block until it gets the next one.
-func (d *decoder) forget() {
-	d.last = literal{}
+// forget frees the remembered literal.
+func (d *decoder) forget() { d.last = literal{} }
+
+// releaseBlock gives the library another block. It refers to the last one, and would keep the read buffer alive.
+func (d *decoder) releaseBlock() {
 	d.hpack.SetEmitEnabled(false)
 	d.write(harmlessBlock)
 	_ = d.hpack.Close() // it has no error after a whole field
@@ -98,12 +101,10 @@ func (c *Conn) decode(block []byte, limit int, trailer http.Header) error {
 	return c.decoder.decode(block)
 }
 
-// dropHead frees what the last header block has left, unless the next one has begun. The caller holds c.mu.
+// dropHead frees what the last header block has left. The caller holds c.mu.
 func (c *Conn) dropHead() {
-	if c.blockOf.stream == 0 {
-		c.head, c.block = headBuilder{}, nil
-		c.decoder.forget()
-	}
+	c.head = headBuilder{}
+	c.decoder.forget()
 }
 
 func (c *Conn) addField(name, value string) (wantsMore bool) {

@@ -2,10 +2,10 @@
 // Handlers see the same requests and write the same responses as with [sluice/proxy/wire/httpserver], which accepts the
 // connections.
 //
-//	Serve ────── reader: frames ─▶ HPACK ─▶ head in HTTP/1.1 form ─▶ stream ─▶ queue
+//	Serve ────── reader: frames ─▶ HPACK ─▶ HTTP/1.1 head ─▶ h1 ───▶ stream ─▶ queue
 //	                │ DATA, WINDOW_UPDATE, RST_STREAM, …                        │
 //	                ▼                                                          ▼
-//	             streams ◀──────── handlers: h1 parses the head, Handler responds
+//	             streams ◀──────── handlers: the Handler responds
 //	                                          │ HEADERS, DATA
 //	                                          ▼
 //	             writer ◀─────────────────── out: frames of all streams, one write

@@ -134,10 +134,10 @@ func (c *Conn) onHeaders(h frameHeader, p []byte) error {
 		}
 		p = p[5:]
 	}
-	c.block = append(c.block[:0], p...)
 	if h.has(flagEndHeaders) {
-		return c.onBlock(h, c.block)
+		return c.onBlock(h, p)
 	}
+	c.block = slices.Clone(p)
 	c.blockOf = h
 	return nil
 }
@@ -187,9 +187,8 @@ func (c *Conn) onBlock(h frameHeader, block []byte) error {
 		return nil
 	}
 	s := getStream(c, h.stream)
-	s.raw = append(s.raw[:0], c.head.head...)
 	s.malformed = bad
-	s.tooLarge = c.head.tooLarge()
+	s.parse(&c.head)
 	s.headOnly = h.has(flagEndStream)
 	s.complete = s.headOnly
 	if bad == "" {

@@ -139,12 +139,12 @@ func TestARepeatedTokenIsNotAllocatedAgain(t *testing.T) {
 func TestAnIdleConnectionKeepsNothingOfItsLastHead(t *testing.T) {
 	c := newConn(&serving.Conn{Settings: &serving.Settings{IdleTimeout: time.Hour, HeaderTimeout: time.Hour}}, nil)
 	token := hpack.HeaderField{Name: "authorization", Value: strings.Repeat("eyJhbGciOi", 80), Sensitive: true}
-	c.block = new(blockEncoder).get(t, token, hpack.HeaderField{Name: "x-large", Value: strings.Repeat("a", 50_000)})
-	if err := c.decode(c.block, 1<<20, nil); err != nil {
+	block := new(blockEncoder).get(t, token, hpack.HeaderField{Name: "x-large", Value: strings.Repeat("a", 50_000)})
+	if err := c.decode(block, 1<<20, nil); err != nil {
 		t.Fatal(err)
 	}
 	parts := map[string]weak.Pointer[byte]{
-		"block": weak.Make(&c.block[0]), "head": weak.Make(&c.head.head[0]), "token": weak.Make(&c.decoder.last.code[0]),
+		"block": weak.Make(&block[0]), "head": weak.Make(&c.head.head[0]), "token": weak.Make(&c.decoder.last.code[0]),
 	}
 	c.Check(serving.Sweep{})
 	c.Check(serving.Sweep{})

@@ -23,6 +23,7 @@ type stream struct {
 	sent       int64 // of the response's body
 	err        error // why nothing more can be written
 	blocked    bool  // a goroutine waits until it may write
+	queued     bool  // it waits in Conn.queue, so no handler uses its head
 	writable   sync.Cond
 
 	window    int // what the client may still send
@@ -42,8 +43,8 @@ type stream struct {
 	progress  streamProgress
 
 	// The handler's goroutine owns the following.
-	tooLarge  bool         // the head is larger than the limit
-	malformed string       // why the head is, "" if it is not; also read by endStream
+	headErr   error        // why the request does not reach the handler
+	malformed string       // why the head is malformed, "" if it is not; also read by endStream
 	handle    *requestBody // the handler's access to the body; nil without a body
 
 	*storage
@@ -52,8 +53,7 @@ type stream struct {
 // storage is all that a pooled stream keeps for the next request.
 type storage struct {
 	serving.Request
-	raw    []byte // the head, as h1 reads it
-	unread queue  // of the request's body; guarded by Conn.mu
+	unread queue // of the request's body; guarded by Conn.mu
 	w      response
 }
 
@@ -63,9 +63,6 @@ var streams = sync.Pool{New: func() any {
 	s.reset()
 	return s
 }}
-
-// keepBytes is the size up to which buffers are kept for the next request.
-const keepBytes = 16 << 10
 
 func getStream(c *Conn, id uint32) *stream {
 	s := streams.Get().(*stream)
@@ -83,17 +80,28 @@ func (s *stream) reset() {
 	s.Request.Reset()
 	s.w.reset()
 	s.unread.reset()
-	s.raw = s.raw[:0]
-	if cap(s.raw) > keepBytes {
-		s.raw = nil
-	}
 	*s = stream{storage: s.storage}
+}
+
+// parse parses the head that b has just built. The reader calls it, so the text needs no copy and is still in the
+// processor's cache.
+func (s *stream) parse(b *headBuilder) {
+	s.w.IsHead = bytes.HasPrefix(b.head, []byte("HEAD "))
+	switch {
+	case s.malformed != "":
+		s.headErr = &h1.Error{Status: http.StatusBadRequest, Reason: s.malformed}
+	case b.tooLarge():
+		s.headErr = errHeadTooLarge
+	default:
+		s.headErr = h1.ParseRequest(b.head, &s.Head, s.conn.Limits)
+	}
 }
 
 // start gives s to a handler's goroutine. The caller holds c.mu.
 func (c *Conn) start(s *stream) error {
 	c.idle = false
 	s.Ctx.Begin(c.Conn)
+	s.queued = true
 	c.queue = append(c.queue, s)
 	if len(c.queue) > queuedPerStream*c.maxStreams {
 		return &connError{codeEnhanceYourCalm, "too many cancelled requests"}
@@ -137,6 +145,7 @@ func (c *Conn) serveStreams() {
 		}
 		s := c.queue[0]
 		c.queue = slices.Delete(c.queue, 0, 1)
+		s.queued = false
 		c.wakeWorker()
 		cancelled := s.err != nil // before it began
 		c.mu.Unlock()
@@ -182,17 +191,11 @@ func (s *stream) finish() {
 	streams.Put(s)
 }
 
-// callHandler parses the head and calls the handler. It reports whether that has returned normally.
+// callHandler calls the handler, or rejects the head. It reports whether that has returned normally.
 func (s *stream) callHandler() (returned bool) {
 	c := s.conn
-	switch {
-	case s.malformed != "":
-		return s.refuse(&h1.Error{Status: http.StatusBadRequest, Reason: s.malformed})
-	case s.tooLarge:
-		return s.refuse(errHeadTooLarge)
-	}
-	if err := h1.ParseRequest(s.raw, &s.Head, c.Limits); err != nil {
-		return s.refuse(err)
+	if s.headErr != nil {
+		return s.refuse(s.headErr)
 	}
 	s.begin()
 	return c.Call(c.Handler, &s.w, &s.HTTP)
@@ -207,7 +210,6 @@ var errHeadTooLarge = &h1.Error{
 func (s *stream) refuse(err error) (returned bool) {
 	wrong := &h1.Error{Status: http.StatusBadRequest, Reason: "the request is malformed"}
 	errors.As(err, &wrong)
-	s.w.IsHead = bytes.HasPrefix(s.raw, []byte("HEAD "))
 	return s.conn.Refuse(&s.w, "HTTP/2.0", wrong)
 }
 
@@ -215,7 +217,6 @@ func (s *stream) refuse(err error) (returned bool) {
 func (s *stream) begin() {
 	m, r := &s.Head, s.Build(s.conn.Conn)
 	r.Proto, r.ProtoMajor = "HTTP/2.0", 2
-	s.w.IsHead = m.Method == http.MethodHead
 	s.conn.mu.Lock()
 	defer s.conn.mu.Unlock()
 	if s.headOnly {
@@ -264,6 +265,9 @@ func (c *Conn) cancel(s *stream, err error) {
 		return
 	}
 	s.err = err
+	if s.queued {
+		s.Head.Reset() // the queue may hold several times maxStreams reset streams
+	}
 	c.forget(s)
 	c.stopReading(s, err)
 	s.writable.Broadcast()
