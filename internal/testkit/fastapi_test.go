@@ -60,6 +60,8 @@ func TestFastAPIExample(t *testing.T) {
 			t.Errorf("bolt sees %s", body)
 		}
 		c.Get("/items").Want(http.StatusForbidden)
+		visitorOfDomain := Header("X-Tenant-ID", "acme")
+		c.Get("/items", visitorOfDomain).Want(http.StatusForbidden)
 		c.Post("/items", acme, JSON(map[string]any{"name": ""})).Want(http.StatusUnprocessableEntity)
 		if export := c.Get("/items/export", acme).Want(http.StatusOK).Body; bytes.Count(export, []byte("\n")) != 1 {
 			t.Errorf("export %q, want one line", export)

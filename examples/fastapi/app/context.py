@@ -50,15 +50,15 @@ def current() -> TenantContext:
 
 
 def require_tenant() -> str:
-    """Dependency: the tenant, or 403 for a request that has none.
+    """Dependency: the verified tenant, or 403 for a request that has none.
 
-    A request can only get here without a tenant on a route with `auth: none`, or
-    when its token has no tenant.
+    On a route with `auth: none`, an anonymous visitor of a tenant's domain has that
+    tenant, but no subject.
     """
-    tenant = current().tenant
-    if tenant is None:
+    context = current()
+    if context.tenant is None or context.subject is None:
         raise HTTPException(status.HTTP_403_FORBIDDEN, "This resource belongs to tenants.")
-    return tenant
+    return context.tenant
 
 
 def below_root(scope: Scope, root: str) -> Scope:

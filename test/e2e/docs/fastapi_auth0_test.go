@@ -23,7 +23,7 @@ func TestFastAPIAndAuth0Organizations(t *testing.T) {
 	promises := string(must.Get(os.ReadFile("testdata/fastapi-auth0-promises.md")))
 
 	auth0 := issuers.Start(t)
-	placeholders := map[string]string{"https://YOUR-DOMAIN.auth0.com/": auth0.URL()}
+	placeholders := map[string]string{"https://YOUR-DOMAIN.auth0.com/": auth0.URL(), "YOUR-OWN-ORG-ID": "org_staff"}
 	for placeholder, claims := range runActions(t, page) {
 		placeholders[placeholder] = issuers.Token(t, auth0, issuer.Claims{Extra: claims})
 	}

@@ -57,6 +57,7 @@ func TestRequestsAreValidatedByFastAPIsDocument(t *testing.T) {
 			t.Fatal(err)
 		}
 		direct.Header.Set("X-Tenant-ID", "acme")
+		direct.Header.Set("X-Auth-Subject", "ann")
 		options := []testkit.Option{who}
 		if c.method == http.MethodPost {
 			direct.Header.Set("Content-Type", "application/json")
