@@ -15,8 +15,11 @@ import (
 //
 // A busier node has warm caches. Its backlog is full most of the time, so requests report themselves and share no lock.
 const (
-	backlogDelay = 50 * time.Millisecond // how long a finished request waits at most
-	backlogSize  = 64                    // requests, with those that wait for the firewall's engine
+	backlogDelay = 200 * time.Millisecond // how long a finished request waits at most
+	backlogSize  = 256                    // requests, with those that wait for the firewall's engine
+
+	// A request keeps its head while it waits, so this bounds the heads in the backlog to 2 MiB.
+	backlogHeadBytes = 8 << 10
 
 	// catchUpLimit bounds the wait for the engine in CatchUp, so that an attack cannot stall the admin API.
 	catchUpLimit = 250 * time.Millisecond
@@ -33,6 +36,11 @@ type backlog struct {
 
 	working sync.Mutex // held while a batch is reported, which keeps the order; guards batch
 	batch   []*request
+}
+
+// isSmall reports whether a request holds so little memory that it may wait in the backlog.
+func (req *request) isSmall() bool {
+	return req.head.Layout.HeadBytes() <= backlogHeadBytes && req.response.Capture == nil
 }
 
 // hasRoom reports whether add would probably take a request.
@@ -88,15 +96,27 @@ func (g *Gateway) workOffBacklog() {
 	b.mu.Lock()
 	b.batch, b.queue = b.queue, b.batch[:0]
 	b.mu.Unlock()
+
+	// Each step is done for the whole batch, because the caches do not hold the code and the tables of all steps.
+	complete := b.batch[:0]
 	for _, req := range wait.InSlices(b.batch) {
-		g.concludeSafely(req)
+		if g.takeVerdictSafely(req) {
+			complete = append(complete, req)
+		}
+	}
+	for _, step := range wait.InSlices(reportSteps[:]) {
+		for _, req := range wait.InSlices(complete) {
+			g.doStep(step, req)
+		}
 	}
 	clear(b.batch)
 }
 
-func (g *Gateway) concludeSafely(req *request) {
+// takeVerdictSafely is takeVerdict, but after a panic in the inspection, the request is reported without a verdict.
+func (g *Gateway) takeVerdictSafely(req *request) (isComplete bool) {
+	isComplete = true
 	defer g.survivePanic(req.record.RequestID)
-	req.conclude()
+	return req.takeVerdict()
 }
 
 // CatchUp reports the requests that have ended so far. Whoever shows requests or metrics calls it first, so that a

@@ -16,6 +16,8 @@ import (
 	"sluice/internal/task"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
+	"sluice/proxy/firewall"
+	"sluice/telemetry/payload"
 )
 
 const (
@@ -122,6 +124,47 @@ func TestGuessesDoNotWaitInTheBacklog(t *testing.T) {
 	}
 	if guesses.Load() != 5 {
 		t.Errorf("%d guesses have reached the service, want 5", guesses.Load())
+	}
+}
+
+func TestRequestsThatHoldMuchMemoryDoNotWaitInTheBacklog(t *testing.T) {
+	g := newFixture(t, http.HandlerFunc(echo), detecting+openRoute)
+	g.backlog.setTimer(time.NewTimer(time.Hour)) // it takes requests, and nobody reports them
+	waits := func(path string, fields ...string) bool {
+		before := g.backlog.added.Load()
+		g.get(path, fields...)
+		g.awaitVerdicts()
+		return g.backlog.added.Load() > before
+	}
+	if !waits("/items", "Cookie: a="+strings.Repeat("b", 4000)) {
+		t.Error("an ordinary request does not wait")
+	}
+	large := strings.Repeat("a", backlogHeadBytes)
+	if waits("/items?q="+large) || waits("/items", "X-Note: "+large) {
+		t.Error("a request with a large head waits")
+	}
+	g.deps.Payloads.Use([]payload.Rule{{Name: "all", Sample: 1, Until: time.Now().Add(time.Hour)}})
+	if waits("/items") {
+		t.Error("a request with a captured payload waits")
+	}
+}
+
+type brokenInspection struct{ firewall.PendingVerdict }
+
+func (brokenInspection) TryRecord(firewall.Exchange) bool { panic("a bug in the firewall") }
+
+func TestAPanicInABatchLosesNoLineAndNoPlace(t *testing.T) {
+	g := newFixture(t, http.HandlerFunc(echo), detecting+openRoute)
+	g.panics = true
+	g.backlog.setTimer(time.NewTimer(time.Hour))
+	for range 3 {
+		g.get("/items")
+	}
+	testkit.Await(t, "the requests have ended", func() bool { return g.serving.Load() == 0 })
+	g.backlog.queue[0].pendingVerdict = brokenInspection{}
+	g.backlog.queue[1].listener = nil // its metrics cannot be counted
+	if lines := g.lines(); len(lines) != 3 || g.backlog.reported.Load() != 3 {
+		t.Errorf("%d lines and %d free places, want 3 of each", len(lines), g.backlog.reported.Load())
 	}
 }
 

@@ -95,35 +95,61 @@ func (g *Gateway) finish(req *request) {
 	if who.Tenant != "" && g.deps.LastSeen != nil {
 		g.deps.LastSeen.Note(who.Tenant, who.Identity.Tier, req.head.Start, rec.Status == http.StatusTooManyRequests)
 	}
+	mayWait := req.isSmall() && !mayBan // a client could make many more attempts while its fault waits
 	req.release()
-	if mayBan || !g.backlog.add(req) { // a client could make many more attempts while its fault waits there
-		req.conclude()
-	}
-}
-
-// conclude reports a finished request as soon as the firewall's verdict is there.
-func (req *request) conclude() {
-	if req.pendingVerdict != nil {
-		req.pendingVerdict.Then(req)
+	if mayWait && g.backlog.add(req) {
 		return
 	}
-	req.Report()
+	if req.takeVerdict() {
+		req.Report()
+	}
 }
 
-// Report writes the access line, the request trace and the metrics, informs the detector, and returns the request to
-// the pool. It implements [firewall.Finished].
-func (req *request) Report() {
-	g, rec := req.gateway, &req.record
-	if req.inBacklog {
-		defer g.backlog.reported.Add(1)
+// takeVerdict completes the record of a finished request with the firewall's verdict. It returns false if that needs
+// the engine: the request then belongs to the firewall, which reports it later.
+func (req *request) takeVerdict() bool {
+	if req.pendingVerdict == nil || req.pendingVerdict.TryRecord(req) {
+		return true
 	}
-	g.deps.AccessLog.Write(rec)
+	req.pendingVerdict.Then(req)
+	return false
+}
+
+// reportSteps report a request whose record is complete. The last one returns it to the pool.
+var reportSteps = [...]func(*Gateway, *request){
+	(*Gateway).writeAccessLine,
+	(*Gateway).informDetector,
+	(*Gateway).storeTrace,
+	(*Gateway).countMetrics,
+	(*Gateway).recycle,
+}
+
+// Report implements [firewall.Finished].
+func (req *request) Report() {
+	for _, step := range reportSteps {
+		req.gateway.doStep(step, req)
+	}
+}
+
+// doStep does one step of a report. A panic in it costs neither the other steps nor other requests.
+func (g *Gateway) doStep(step func(*Gateway, *request), req *request) {
+	defer g.survivePanic(req.record.RequestID)
+	step(g, req)
+}
+
+func (g *Gateway) writeAccessLine(req *request) { g.deps.AccessLog.Write(&req.record) }
+
+func (g *Gateway) informDetector(req *request) {
 	if g.deps.Detector != nil {
-		ban.AddVerdict(&req.observation, rec)
+		ban.AddVerdict(&req.observation, &req.record)
 		g.deps.Detector.Observe(&req.observation)
 	}
-	g.storeTrace(req)
-	g.countMetrics(req)
+}
+
+func (g *Gateway) recycle(req *request) {
+	if req.inBacklog {
+		g.backlog.reported.Add(1)
+	}
 	req.reset()
 	g.requests.Put(req)
 }

@@ -18,7 +18,7 @@ func (req *request) inspect() *reject.Rejection {
 		r.Formats = svc.openAPI.Formats(req.rewrite.Method(), req.rewrite.Path())
 	}
 	needsVerdict := req.capture() != nil || req.head.Field(explainHeader) != nil
-	r.MayPostpone = !needsVerdict && req.gateway.backlog.hasRoom()
+	r.MayPostpone = !needsVerdict && req.isSmall() && req.gateway.backlog.hasRoom()
 	var err error
 	spent := req.spentQuota()
 	if spent != nil && p.Blocks() { // detect mode reads only a body that is forwarded

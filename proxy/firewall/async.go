@@ -271,13 +271,10 @@ func (a *asyncInspection) End(x Exchange) PendingVerdict {
 		a.release()
 		return nil
 	}
-	select {
-	case v := <-a.verdict:
-		a.record(x, &v)
+	if a.TryRecord(x) {
 		return nil
-	default:
-		return a
 	}
+	return a
 }
 
 func (a *asyncInspection) record(x Exchange, v *crs.Verdict) {
@@ -288,17 +285,22 @@ func (a *asyncInspection) record(x Exchange, v *crs.Verdict) {
 	a.firewall.recordDetected(x, a.policy, v)
 }
 
-// Then implements [PendingVerdict].
-func (a *asyncInspection) Then(x Finished) {
+// TryRecord implements [PendingVerdict].
+func (a *asyncInspection) TryRecord(x Exchange) bool {
 	select {
 	case v := <-a.verdict:
 		a.record(x, &v)
-		x.Report()
+		return true
 	default:
-		a.firewall.background.Go(func() {
-			v := <-a.verdict
-			a.record(x, &v)
-			x.Report()
-		})
+		return false
 	}
+}
+
+// Then implements [PendingVerdict].
+func (a *asyncInspection) Then(x Finished) {
+	a.firewall.background.Go(func() {
+		v := <-a.verdict
+		a.record(x, &v)
+		x.Report()
+	})
 }

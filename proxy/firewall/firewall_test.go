@@ -94,7 +94,7 @@ func TestDetectModeRecordsWhatBlockModeRejects(t *testing.T) {
 		if forwarded, err := io.ReadAll(req.Body.Forward(&detected)); err != nil || string(forwarded) != c.content {
 			t.Errorf("%s in detect mode: the service gets %d of %d bytes, %v", c.what, len(forwarded), len(c.content), err)
 		}
-		if pending := inspection.End(&detected); pending != nil {
+		if pending := inspection.End(&detected); pending != nil && !pending.TryRecord(&detected) {
 			pending.Then(&detected)
 		}
 		f.Wait()

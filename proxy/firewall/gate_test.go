@@ -154,7 +154,7 @@ func TestDetectModeWaitsForASlotAndTheRequestDoesNot(t *testing.T) {
 				if err != nil || inspection == nil {
 					t.Fatalf("%s: the inspection has ended with %v and %+v", c.what, err, x.record.WAF)
 				}
-				if pending := inspection.End(&x); pending != nil {
+				if pending := inspection.End(&x); pending != nil && !pending.TryRecord(&x) {
 					pending.Then(&x)
 				}
 				synctest.Wait()

@@ -121,13 +121,17 @@ func (c *postponed) End(x Exchange) PendingVerdict {
 	return c
 }
 
+// TryRecord implements [PendingVerdict].
+func (c *postponed) TryRecord(x Exchange) bool {
+	if !c.inspect(x, crs.ClosedGate) {
+		return false
+	}
+	c.free()
+	return true
+}
+
 // Then implements [PendingVerdict].
 func (c *postponed) Then(x Finished) {
-	if c.inspect(x, crs.ClosedGate) {
-		c.free()
-		x.Report()
-		return
-	}
 	a := c.firewall.inspectLater(c.policy, c.request, c.body, c.memory.Move())
 	c.free()
 	a.Then(x)

@@ -22,7 +22,7 @@ type Request struct {
 	Formats crs.Formats // what the service's OpenAPI document says about the request; may be nil
 	Start   time.Time   // of the request
 
-	MayPostpone bool // detect mode may leave the inspection to [PendingVerdict.Then]
+	MayPostpone bool // detect mode may leave the inspection to [PendingVerdict.TryRecord]
 }
 
 // head returns the request without its body. Its target is in origin form as it came, because rules look at what the
@@ -51,8 +51,9 @@ type Inspection interface {
 
 // PendingVerdict is the verdict of detect mode about a request that has ended before it.
 type PendingVerdict interface {
-	// Then records the verdict in x, and has x report itself. It does not wait for the engine: if that is needed, both
-	// happen later, in another goroutine.
+	// TryRecord records the verdict in x, and reports whether it could do so without waiting for the engine.
+	TryRecord(x Exchange) bool
+	// Then takes over x after TryRecord has failed. Another goroutine records the verdict, and has x report itself.
 	Then(x Finished)
 }
 

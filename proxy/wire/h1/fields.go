@@ -270,6 +270,7 @@ func (f *Fields) fill(scanned []byte) (head string) {
 	if cap(f.values) < len(f.spans) {
 		f.values = make([]string, 0, len(f.spans))
 	}
+	f.Layout.bytes = len(scanned)
 	left := int32(0) // bytes of repeated values so far, which head leaves out
 	for i := range f.spans {
 		s := &f.spans[i]

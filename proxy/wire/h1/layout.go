@@ -16,6 +16,15 @@ type Layout struct {
 	lines []Line // those of the head, then those that the last Arrange has added
 	sent  int    // lines of the head
 	names uint64 // the [NameBit] of each, and of those that Set has added
+	bytes int    // of the head
+}
+
+// HeadBytes returns the size of the head. Any string of it can keep that much memory alive. l may be nil.
+func (l *Layout) HeadBytes() int {
+	if l == nil {
+		return 0
+	}
+	return l.bytes
 }
 
 // NameBit maps a name to one of 64 bits, with _ and - as the same character. One comparison then excludes most
