@@ -287,6 +287,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		background("ledgers", a.keepLedgers, time.Second),
 		background("tenants", a.tenancy.Run, time.Second),
 		background("record of the upgrade", a.recordUpgrade, time.Second),
+		background("huge pages", a.useHugePages, time.Second),
 		background("readiness", a.logReady, time.Second),
 	}
 	a.components = a.served.around(a.components)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sluice/internal/humanize"
+	"sluice/internal/hugepages"
 	"sluice/internal/memory"
 	"sluice/internal/resources"
 	"sluice/internal/wait"
@@ -56,6 +57,24 @@ func limitMemory(log *slog.Logger) memoryLimit {
 		log.Debug("memory limit set", telemetry.KeyBytes, l.soft)
 	}
 	return l
+}
+
+// leastForHugePages is the hard limit below which an upgrade may need every page.
+const leastForHugePages = 256 << 20
+
+// hasRoomForHugePages reports whether a process that uses so many bytes is far below its limits.
+func (l memoryLimit) hasRoomForHugePages(used int64) bool {
+	return l.hard >= leastForHugePages && used < min(l.hard, l.soft)/4
+}
+
+// useHugePages makes huge pages until ctx ends.
+func (a *app) useHugePages(ctx context.Context) error {
+	hugepages.Run(ctx, func() bool {
+		used, known := resources.MemoryUsed()
+		now := memoryLimit{hard: a.memoryLimit.hard, soft: memory.Limit()} // an upgrade lowers the soft one
+		return known && now.hasRoomForHugePages(int64(used))
+	})
+	return nil
 }
 
 // sharePoll is how often a process looks at the memory of the other. One that starts can take 10 MiB in that time.

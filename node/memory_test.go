@@ -35,3 +35,22 @@ func TestALackOfMemoryIsReportedForFiveMinutes(t *testing.T) {
 		}
 	}
 }
+
+func TestHugePagesAreMadeOnlyFarBelowTheLimits(t *testing.T) {
+	for _, c := range []struct {
+		hard, soft, used int64 // in MiB
+		want             bool
+	}{
+		{512, 409, 100, true},
+		{512, 409, 110, false},
+		{512, 4096, 130, false}, // GOMEMLIMIT is too high
+		{8192, 100, 30, false},
+		{128, 102, 20, false},
+		{0, 4096, 20, false},
+	} {
+		l := memoryLimit{hard: c.hard << 20, soft: c.soft << 20}
+		if got := l.hasRoomForHugePages(c.used << 20); got != c.want {
+			t.Errorf("%+v: got %t", c, got)
+		}
+	}
+}
