@@ -20,14 +20,14 @@ const (
 	densePages = blockPages * 15 / 16
 )
 
-// The pauses before a round over all blocks. Rounds repeat, because the heap grows, and because Go breaks a huge page
-// up when it returns a part of it.
+// Rounds over all blocks repeat, because the heap grows and shrinks.
 const (
 	firstPause = time.Second
 	usualPause = 10 * time.Second
-	// After a shortage, each further try would make the kernel reclaim and compact the host's memory.
-	shortagePause = time.Hour
 )
+
+// shortagePause follows a lack of huge pages, because each try makes the kernel reclaim and compact the host's memory.
+const shortagePause = time.Hour
 
 // restFactor times as long as a collapse took, no other one follows: requests that touch its block wait for it.
 const restFactor = 10
@@ -37,6 +37,7 @@ type system interface {
 	blocks() []block
 	residentPages(block) int
 	collapse(block) error
+	split(block)
 }
 
 // block is a part of the address space that one huge page could hold.
@@ -56,8 +57,7 @@ func Run(ctx context.Context, hasRoom func() bool) {
 		return
 	}
 	defer self.close()
-	c := collapser{system: self, hasRoom: hasRoom}
-	c.run(ctx)
+	newCollapser(self, hasRoom).run(ctx)
 }
 
 // support says whether the kernel can collapse a kind of block. The first clear result decides it.
@@ -75,20 +75,39 @@ type collapser struct {
 
 	anonymous support
 	program   support // it depends on the kernel's build, and on the file system
+
+	collapsed map[block]struct{}
+	notBefore time.Time // of the next collapse
+}
+
+func newCollapser(s system, hasRoom func() bool) *collapser {
+	return &collapser{system: s, hasRoom: hasRoom, collapsed: map[block]struct{}{}}
 }
 
 func (c *collapser) run(ctx context.Context) {
-	pause := firstPause
-	for c.anonymous != unsupported && wait.Sleep(ctx, pause) == nil {
-		pause = c.round(ctx)
+	for pause := firstPause; c.anonymous != unsupported; pause = usualPause {
+		if wait.Sleep(ctx, pause) != nil {
+			return
+		}
+		c.splitSparse()
+		if time.Now().After(c.notBefore) && c.hasRoom() {
+			c.collapseDense(ctx)
+		}
 	}
 }
 
-// round collapses the dense blocks, and returns the pause until the next round.
-func (c *collapser) round(ctx context.Context) time.Duration {
-	if !c.hasRoom() {
-		return usualPause
+// splitSparse splits the huge pages of which Go has returned a part. Until memory is short, the kernel would keep them
+// whole and charge them to the container, although the process's resident size has fallen.
+func (c *collapser) splitSparse() {
+	for b := range c.collapsed {
+		if !b.isProgram && c.system.residentPages(b) < densePages {
+			c.system.split(b)
+			delete(c.collapsed, b)
+		}
 	}
+}
+
+func (c *collapser) collapseDense(ctx context.Context) {
 	for _, b := range wait.InSlices(c.system.blocks()) {
 		kind := &c.anonymous
 		if b.isProgram {
@@ -102,16 +121,17 @@ func (c *collapser) round(ctx context.Context) time.Duration {
 		switch {
 		case err == nil:
 			*kind = supported
+			c.collapsed[b] = struct{}{}
 		case errors.Is(err, unix.ENOMEM), errors.Is(err, unix.EBUSY): // of the host, and of the control group
-			return shortagePause
+			c.notBefore = time.Now().Add(shortagePause)
+			return
 		case !errors.Is(err, unix.EAGAIN) && *kind == untried:
 			*kind = unsupported
 		}
 		if !c.rest(ctx, time.Since(began)) {
-			break
+			return
 		}
 	}
-	return usualPause
 }
 
 // rest waits after a collapse that took so long, and reports whether the round may go on.

@@ -14,7 +14,8 @@ import (
 type model struct {
 	resident []int             // pages of each block
 	errors   map[uintptr]error // of a collapse
-	asked    []uintptr
+	asked    []uintptr         // for a collapse
+	splits   []uintptr
 }
 
 func (m *model) blocks() []block {
@@ -32,6 +33,8 @@ func (m *model) collapse(b block) error {
 	time.Sleep(time.Millisecond)
 	return m.errors[b.address]
 }
+
+func (m *model) split(b block) { m.splits = append(m.splits, b.address) }
 
 func TestWhichBlocksAreCollapsedInTwoRounds(t *testing.T) {
 	full := []int{512, 512, 512, 512}
@@ -59,8 +62,7 @@ func TestWhichBlocksAreCollapsedInTwoRounds(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), firstPause+usualPause*3/2)
 			defer cancel()
 			m := &model{resident: c.resident, errors: c.errors}
-			worker := collapser{system: m, hasRoom: func() bool { return len(m.asked) < c.roomFor }}
-			worker.run(ctx)
+			newCollapser(m, func() bool { return len(m.asked) < c.roomFor }).run(ctx)
 			if !slices.Equal(m.asked, c.want) {
 				t.Errorf("%s: asks for the blocks %v, want %v", c.name, m.asked, c.want)
 			}
@@ -69,4 +71,21 @@ func TestWhichBlocksAreCollapsedInTwoRounds(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAHugePageIsSplitOnceWhenPartsOfItAreReturned(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &model{resident: []int{512, 512, 512, 512, 100}}
+		hasRoom := true
+		c := newCollapser(m, func() bool { return hasRoom })
+		c.collapseDense(t.Context())
+
+		m.resident, hasRoom = []int{100, 512, 100, 512, 100}, false
+		ctx, cancel := context.WithTimeout(t.Context(), 3*usualPause)
+		defer cancel()
+		c.run(ctx)
+		if want := []uintptr{2}; !slices.Equal(m.splits, want) {
+			t.Errorf("splits the blocks %v, want %v", m.splits, want)
+		}
+	})
 }

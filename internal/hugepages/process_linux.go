@@ -94,9 +94,15 @@ func (p *process) residentPages(b block) int {
 	return resident
 }
 
-// collapse changes no content, so it is harmless if the block has been unmapped or reused meanwhile.
-func (p *process) collapse(b block) error {
-	if _, _, errno := unix.Syscall(unix.SYS_MADVISE, b.address, blockBytes, unix.MADV_COLLAPSE); errno != 0 {
+func (p *process) collapse(b block) error { return advise(b, unix.MADV_COLLAPSE) }
+
+// split relies on MADV_COLD, which splits a huge page that is only partly mapped. If that fails, the kernel splits it
+// when memory is short.
+func (p *process) split(b block) { _ = advise(b, unix.MADV_COLD) }
+
+// advise is for advice that changes no content, which is harmless if the block has been unmapped or reused meanwhile.
+func advise(b block, advice uintptr) error {
+	if _, _, errno := unix.Syscall(unix.SYS_MADVISE, b.address, blockBytes, advice); errno != 0 {
 		return errno
 	}
 	return nil
