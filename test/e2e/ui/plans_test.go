@@ -22,6 +22,7 @@ func TestUIShowsAndChangesAPlan(t *testing.T) {
 	p.Sees("monthly", "200,000")
 
 	p.Click("Add credit")
+	p.Choose("Limit", "monthly: 200,000 per calendar month")
 	p.Fill("Amount (requests)", "4321")
 	p.Fill("Reason", "bought in the shop")
 	p.Accessible()
@@ -29,6 +30,7 @@ func TestUIShowsAndChangesAPlan(t *testing.T) {
 	p.Sees("4,321", "bought in the shop")
 
 	p.Click("Add correction")
+	p.Choose("Limit", "monthly: 200,000 per calendar month")
 	p.Choose("Correction", "Charge: increase usage")
 	p.Fill("Amount (requests)", "1000")
 	p.Fill("Reason", "batch job")

@@ -32,6 +32,9 @@ var moreViews = []struct{ name, path string }{
 	{"security-bans", "/ui/security?tab=bans"},
 	{"security-other", "/ui/security?kind=invalid"},
 	{"security-events", "/ui/security?tab=events"},
+	{"security-changes", "/ui/security?tab=events&event=audit"},
+	{"bypasses", "/ui/bypasses"},
+	{"captures", "/ui/captures"},
 	{"alerts-rules", "/ui/alerts?tab=rules"},
 }
 

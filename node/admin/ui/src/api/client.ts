@@ -1,6 +1,7 @@
 import createClient from "openapi-fetch";
 import { operator, presence, signedInAgain, signedOut } from "../session";
 import { createStore } from "../store";
+import { forBrowser } from "./hints";
 import type { components, paths } from "./schema";
 
 /** A type of the OpenAPI document: Schema<"Tenant">. */
@@ -90,7 +91,8 @@ export async function problem(response: Response): Promise<ApiError> {
   try {
     const p = (await response.json()) as Schema<"Problem"> | Schema<"Reloaded">;
     if ("problems" in p) return new ApiError(response.status, "Invalid configuration", `The configuration was rejected: ${(p.problems ?? []).map((x) => x.message).join("; ")}`);
-    return new ApiError(response.status, p.title, p.detail, p.errors ?? [], p.request_id ?? "", wait);
+    const faults = (p.errors ?? []).map((f) => ({ ...f, detail: forBrowser(f.detail) }));
+    return new ApiError(response.status, p.title, p.detail && forBrowser(p.detail), faults, p.request_id ?? "", wait);
   } catch {
     return new ApiError(response.status, `The gateway returned ${response.status} ${response.statusText}`, "", [], "", wait);
   }

@@ -1061,6 +1061,8 @@ export interface paths {
                 query: {
                     /** @description As in a ban: 203.0.113.0/24, country=KP, path=/api/export/* … */
                     target: string;
+                    /** @description How many callers each list in hit has; 5 by default. */
+                    top?: number;
                     /** @description How far back; 15m by default and 24h at most. */
                     window?: string;
                     /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
@@ -3072,6 +3074,8 @@ export interface paths {
                     kind?: string;
                     /** @description false leaves out the health checks that sluice answers itself: /healthz, /readyz and OPTIONS *. */
                     health_checks?: components["parameters"]["healthChecks"];
+                    /** @description false leaves operators' changes out of the security log. */
+                    audit?: boolean;
                     /** @description Lines on a page, 100 by default. When following, the number of past lines that come first, 0 by default. */
                     limit?: number;
                     /** @description next of the previous page. */
@@ -3185,6 +3189,8 @@ export interface paths {
                     kind?: string;
                     /** @description false leaves out the health checks that sluice answers itself: /healthz, /readyz and OPTIONS *. */
                     health_checks?: components["parameters"]["healthChecks"];
+                    /** @description false leaves operators' changes out of the security log. */
+                    audit?: boolean;
                     /** @description Lines on a page, 100 by default. When following, the number of past lines that come first, 0 by default. */
                     limit?: number;
                     /** @description next of the previous page. */
@@ -4911,6 +4917,8 @@ export interface paths {
                             }[];
                             /** @description Members that did not respond. */
                             missing: string[];
+                            /** @description The number of suspects that the nodes have reported. items has the first 100. */
+                            total?: number;
                         };
                     };
                 };
@@ -5866,6 +5874,54 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/tenants:names": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The names of some tenants
+         * @description A tenant has the name that an operator has set, or else the name in its tokens.
+         */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The tenants' ids, with spaces between them. */
+                    ids?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The names. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            /** @description By id. Tenants without a name are left out. */
+                            names: {
+                                [key: string]: string;
+                            };
+                        };
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/tiers": {
         parameters: {
             query?: never;
@@ -6044,6 +6100,8 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
+                    /** @description How many tenants items and spared each have; 100 by default. */
+                    top?: number;
                     /** @description The name of a limit in the body. Default: the first */
                     limit_name?: string;
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
@@ -6785,11 +6843,21 @@ export interface components {
             by: {
                 [key: string]: components["schemas"]["TalliedItem"][];
             };
+            /** @description The number of values of each dimension, listed or not. Raise top or add a filter to see more. */
+            by_total?: {
+                [key: string]: number;
+            };
             /** @description false: there was no time to count the requests before since. */
             complete: boolean;
+            /** @description Dimensions of which a node has reported only its top values, so that their totals are lower bounds. */
+            cut?: string[];
             /** @description Whose good requests it would have rejected, by tenant, subject, key and address. */
             hit: {
                 [key: string]: components["schemas"]["TalliedItem"][];
+            };
+            /** @description The number of such callers, listed or not. Raise top to see more. */
+            hit_total?: {
+                [key: string]: number;
             };
             /** @description Members that did not respond. */
             missing: string[];
@@ -7502,6 +7570,10 @@ export interface components {
         Live: {
             /** @description Members that did not respond. */
             missing: string[];
+            /** @description The number of routes that top has left out. */
+            more_routes?: number;
+            /** @description The number of tenants that top has left out. */
+            more_tenants?: number;
             /** @description Nodes whose requests are counted. */
             nodes: string[];
             routes: components["schemas"]["Traffic"][];
@@ -7687,8 +7759,14 @@ export interface components {
             by: {
                 [key: string]: components["schemas"]["TalliedItem"][];
             };
+            /** @description The number of values of each dimension, listed or not. Raise top or add a filter to see more. */
+            by_total?: {
+                [key: string]: number;
+            };
             /** @description false: there was no time to count the requests before since. */
             complete: boolean;
+            /** @description Dimensions of which a node has reported only its top values, so that their totals are lower bounds. */
+            cut?: string[];
             /** @description Members that did not respond. */
             missing: string[];
             nodes: string[];
@@ -8236,6 +8314,8 @@ export interface components {
             missing?: string[];
             /** @description The tier that an operator has set, if it does not exist. The default tier applies then. */
             missing_tier?: string;
+            /** @description The number of smaller parts that are left out. */
+            more_parts?: number;
             /** @description Sentences about settings of the tenant that have no effect. */
             notes?: string[];
             /** @description The 200 largest parts. */
@@ -8419,6 +8499,8 @@ export interface components {
                 /** @description The number of separate windows in which it used more than the limit. */
                 windows: number;
             }[];
+            /** @description The number of spared tenants, listed or not. */
+            spared_total?: number;
             /** @description The result as a sentence, or why usage cannot tell. */
             summary: string;
             /** @description The number of tenants that the limit would have hit. */

@@ -31,10 +31,13 @@ export function Emergencies() {
           <Details {...b} />
         </Measure>
       ))}
+      {bypasses.data?.next && (
+        <Measure title="More bypasses are in force" action={<a href={href("/bypasses")}>View all</a>}>Only the first {bypassed.length} are shown here.</Measure>
+      )}
       {firewall && <Lowered firewall={firewall} rules={lowered} />}
       {first && networks.length === 1 && <Measure title={`The network ${first.target} is banned`} action={showBans}><Details {...first} /></Measure>}
       {first && networks.length > 1 && (
-        <Measure title={`${networks.length} networks are banned`} action={showBans}>
+        <Measure title={`${bans.data?.next ? "At least " : ""}${networks.length} networks are banned`} action={showBans}>
           The last ban ends <Time at={networks.map((b) => b.until).toSorted().at(-1) ?? first.until} as="ago" />.
         </Measure>
       )}

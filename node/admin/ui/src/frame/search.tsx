@@ -116,9 +116,15 @@ async function found(text: string, href: Href, signal: AbortSignal): Promise<Hit
   return results.flatMap((r) => (r.status === "fulfilled" ? r.value : []));
 }
 
+/** Adds a link to the whole list if there are more matches than hits. */
+function withRest(hits: Hit[], matches: number, plural: string, href: string): Hit[] {
+  return matches > hits.length ? [...hits, { kind: "page", text: `More ${plural}…`, href }] : hits;
+}
+
 async function tenants(q: string, href: Href, signal: AbortSignal): Promise<Hit[]> {
-  const { items } = await ok(api.GET("/api/v1/usage", { params: { query: { q, limit: 6 } }, signal }));
-  return items.map((t) => ({ kind: "tenant", text: t.name ? `${t.name} · ${t.tenant}` : t.tenant, href: href("/tenants", t.tenant) }));
+  const { items, total } = await ok(api.GET("/api/v1/usage", { params: { query: { q, limit: 6 } }, signal }));
+  const hits = items.map((t) => ({ kind: "tenant", text: t.name ? `${t.name} · ${t.tenant}` : t.tenant, href: href("/tenants", t.tenant) }));
+  return withRest(hits, total, "tenants", href("/tenants", undefined, { q }));
 }
 
 /** Fewer letters are a part of too many addresses. */
@@ -126,20 +132,23 @@ const shortestPerson = 3;
 
 async function users(q: string, href: Href, signal: AbortSignal): Promise<Hit[]> {
   if (q.length < shortestPerson) return [];
-  const { items } = await ok(api.GET("/api/v1/sessions", { params: { query: { q, sort: "-began", limit: 50 } }, signal }));
+  const { items, next } = await ok(api.GET("/api/v1/sessions", { params: { query: { q, sort: "-began", limit: 50 } }, signal }));
   const names = new Set(items.map((s) => s.display_name ?? s.subject)); // a user may have several sessions
-  return [...names].slice(0, 5).map((name) => ({ kind: "user", text: name, href: href("/sessions", undefined, { q: name }) }));
+  const hits = [...names].slice(0, 5).map((name) => ({ kind: "user", text: name, href: href("/sessions", undefined, { q: name }) }));
+  return withRest(hits, next ? Infinity : names.size, "users", href("/sessions", undefined, { q }));
 }
 
 async function operators(q: string, href: Href, signal: AbortSignal): Promise<Hit[]> {
   if (!q.includes("@")) return [];
   const { items } = await ok(api.GET("/api/v1/operators", { signal }));
   const match = items.filter((o) => `${o.display_name} ${o.name}`.toLowerCase().includes(q.toLowerCase()));
-  return match.slice(0, 3).map((o) => ({ kind: "operator", text: o.display_name, href: href("/audit", undefined, { operator: o.name }) }));
+  const hits = match.slice(0, 3).map((o) => ({ kind: "operator", text: o.display_name, href: href("/audit", undefined, { operator: o.name }) }));
+  return withRest(hits, match.length, "operators", href("/operators"));
 }
 
 async function routes(q: string, href: Href, signal: AbortSignal): Promise<Hit[]> {
   const { items } = await ok(api.GET("/api/v1/routes", { signal }));
   const match = items.filter((r) => `${r.name} ${r.host ?? ""}${r.path}`.toLowerCase().includes(q.toLowerCase()));
-  return match.slice(0, 5).map((r) => ({ kind: "route", text: r.name, href: href("/routes", r.name) }));
+  const hits = match.slice(0, 5).map((r) => ({ kind: "route", text: r.name, href: href("/routes", r.name) }));
+  return withRest(hits, match.length, "routes", href("/routes"));
 }

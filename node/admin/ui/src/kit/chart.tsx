@@ -19,8 +19,8 @@ interface ChartProps {
   /** Unix seconds, ascending. */
   times: readonly number[];
   series: readonly Series[];
-  /** Changes, oldest first. Those outside of the axis are left out. */
-  marks: readonly Mark[];
+  /** Changes, oldest first. Those outside of the axis are left out. Only the first chart of a page has them. */
+  marks?: readonly Mark[];
   /** Formats a value for the axis, the legend and the tooltip. It must not be made anew in each render. */
   format?: (value: number) => string;
   height?: number;
@@ -43,7 +43,7 @@ export function Chart({ label, unit, controls, times, series, marks, format = sh
   const alone = series.find((s) => s.label === chosen);
   const colored = series.map((s, at) => ({ ...s, css: colorOf(s, at), hidden: alone !== undefined && s !== alone }));
   const data = [times, ...series.map((s) => s.values)] as uPlot.AlignedData;
-  const shown = onAxis(marks, times, from);
+  const shown = onAxis(marks ?? [], times, from);
   const latest = useRef({ data, from, to, shown, setQuery });
   latest.current = { data, from, to, shown, setQuery };
 
@@ -79,7 +79,7 @@ export function Chart({ label, unit, controls, times, series, marks, format = sh
   const words = (value: number | null | undefined) => (value == null ? "–" : format(value));
   const last = (s: Series) => words(s.values.findLast((v) => v !== null));
   const time = pointed && times[pointed.index];
-  const changes = [...new Map(pointed?.marks.map((m) => [m.text, m])).values()];
+  const changes = [...new Map(pointed?.marks.map((m) => [m.key, m])).values()];
   return (
     <Panel title={label} unit={unit} controls={controls}>
       <div class="chart" style={{ height: `${height}px` }}>
@@ -90,8 +90,8 @@ export function Chart({ label, unit, controls, times, series, marks, format = sh
             {colored.filter((s) => !s.hidden).map((s) => (
               <div key={s.label}><Swatch color={s.css} /><span>{s.label}</span><strong>{words(s.values[pointed.index])}</strong></div>
             ))}
-            {changes.slice(0, mostChanges).map((m) => <div key={m.text}>{markLooks[m.kind].sign}<span>{m.text}</span></div>)}
-            {changes.length > mostChanges && <small>and {changes.length - mostChanges} more</small>}
+            {changes.slice(0, mostChanges).map((m) => <div key={m.key}>{markLooks[m.kind].sign}<span>{m.text}</span></div>)}
+            {changes.length > mostChanges && <small>and {changes.length - mostChanges} more in the audit log</small>}
           </div>
         )}
       </div>

@@ -4,6 +4,7 @@ export { Chart, type Mark, type Series } from "./chart";
 export { csv, download } from "./csv";
 export { Dialog } from "./dialog";
 export { Command, Empty } from "./empty";
+export { Few, Rest } from "./few";
 export { Choice, Filters, Find } from "./filter";
 export { Field, Form } from "./form";
 export { Icon, type IconName } from "./icon";

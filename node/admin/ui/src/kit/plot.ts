@@ -1,3 +1,4 @@
+import type { ComponentChildren } from "preact";
 import type uPlot from "uplot";
 
 export interface Series {
@@ -15,8 +16,10 @@ export interface Mark {
   /** Unix seconds. */
   time: number;
   kind: keyof typeof markLooks;
+  /** Marks with the same key share a line of the tooltip. */
+  key: string;
   /** For the tooltip: Set tier premium. */
-  text: string;
+  text: ComponentChildren;
 }
 
 /** The kinds of marks differ in their signs, because colours belong to the series. */

@@ -1,4 +1,5 @@
 import { responding } from "../api/client";
+import { forBrowser } from "../api/hints";
 import { createStore, useStore } from "../store";
 import { Icon } from "./icon";
 
@@ -37,7 +38,7 @@ export function toastError(error: unknown): void {
 /** Reports what a successful change has also done, or has left undone. */
 export function toastWarnings(response: Response): void {
   // The browser joins repeated fields with commas, and each is a sentence.
-  for (const text of response.headers.get("X-Sluice-Warning")?.split(/(?<=\.), /) ?? []) show(text, "warning");
+  for (const text of response.headers.get("X-Sluice-Warning")?.split(/(?<=\.), /) ?? []) show(forBrowser(text), "warning");
 }
 
 const toneClass = { ok: "toast", warning: "toast warn", bad: "toast bad" };

@@ -37,6 +37,7 @@ export function Requests() {
           </ul>
         )}
       </Loaded>
+      {requests.data?.more && <p class="rest">These are only the latest. Look up an earlier request by its ID.</p>}
     </Section>
   );
 }

@@ -923,6 +923,8 @@ export interface operations {
                         /** @description false: some may be missing. */
                         complete: boolean;
                         items: components["schemas"]["Request"][];
+                        /** @description The list ends at limit. For earlier requests, set until. */
+                        more?: boolean;
                     };
                 };
             };

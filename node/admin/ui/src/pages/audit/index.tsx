@@ -2,6 +2,7 @@ import { startOf, useHref, useQuery, useRange } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { Badge, Choice, Empty, Filters, Find, Name, Table, Time, useLoad, type Column } from "../../kit";
 import { Person, usePeople } from "../operators/person";
+import { Target, tenantOf } from "../security/target";
 import { TenantName } from "../tenants/name";
 import { changes, type Change } from "./changes";
 import { deed, kindOptions } from "./words";
@@ -76,10 +77,12 @@ export function Deed({ of: e, short = false }: { of: Entry; short?: boolean }) {
 /** The pages of kinds in the audit log. */
 const places: Record<string, string> = { tenant: "/tenants", account: "/tenants", usage: "/tenants", tier: "/tiers", key: "/keys" };
 
-function Subject({ of: { kind = "", id } }: { of: Entry }) {
+/** The object of an entry, with a link to its page. */
+export function Subject({ of: { kind = "", id } }: { of: Pick<Entry, "kind" | "id"> }) {
   const href = useHref();
   const place = places[kind];
   if (!id) return null;
+  if (tenantOf(id)) return <Target of={id} />;
   if (!place) return <strong><Name>{id}</Name></strong>;
   return <a href={href(place, id)}>{place === "/tenants" ? <TenantName id={id} /> : <Name>{id}</Name>}</a>;
 }
@@ -87,7 +90,7 @@ function Subject({ of: { kind = "", id } }: { of: Entry }) {
 const few = 3;
 
 /** The fields that an entry has changed, by their labels. */
-export function Changes({ of: { before, after, reason } }: { of: Entry }) {
+export function Changes({ of: { before, after, reason } }: { of: Pick<Entry, "before" | "after" | "reason"> }) {
   const all = changes(before, after, reason);
   const shown = all.length > few + 1 ? few : all.length;
   const line = (c: Change) => (

@@ -13,7 +13,6 @@ const nouns: Record<string, string> = {
   key: "API key",
   node: "upgrade",
   request: "false positive",
-  "security-rule": "firewall rule",
   session: "sign-in",
 };
 
@@ -32,9 +31,11 @@ const deeds: Record<string, string> = {
   "upgrade": "Upgrade node",
   "POST config:reload": "Reload the configuration",
   "POST alerts:test": "Send a test notification",
+  "POST notices:test": "Send a test notice",
   "POST usage:send": "Export the usage of",
   "POST session": "Sign in",
   "DELETE session": "Sign out",
+  "POST session:token": "Sign in from a terminal",
   "POST session:link": "Create a sign-in link",
   "POST sessions:renew-secret": "Renew the session secret",
   "POST sessions:end": "End the sessions of",
@@ -56,8 +57,10 @@ const deeds: Record<string, string> = {
 
 const verbs: Record<string, string> = { PUT: "set", PATCH: "change", DELETE: "delete", POST: "create" };
 
+type Operation = Pick<Schema<"AuditEntry">, "action" | "kind" | "before" | "after">;
+
 /** Describes an operation: Suspend tenant, Delete ban. named says whether the name of its object follows. */
-export function deed({ action, kind = "", before, after }: Schema<"AuditEntry">, named: boolean): string {
+export function deed({ action, kind = "", before, after }: Operation, named: boolean): string {
   const known = deeds[action.replace("/api/v1/", "")];
   if (known) return named ? known : known.replace(/ (of|for)$/, "");
   const [method = "", path = ""] = action.split(" ");
@@ -65,4 +68,15 @@ export function deed({ action, kind = "", before, after }: Schema<"AuditEntry">,
   const own = /:([a-z_-]+)$/.exec(path)?.[1] ?? /\}\/([a-z-]+)$/.exec(path)?.[1];
   const thing = nounOf(kind || (path.split("/")[3] ?? "").replace(/:.*/, ""));
   return capital(`${own?.replaceAll("-", " ") ?? verbs[method] ?? action} ${thing}`);
+}
+
+const irregular: Record<string, string> = { set: "set", send: "sent" };
+
+/** The same as the predicate of a sentence: suspended tenant, or tried to suspend tenant. */
+export function pastDeed(operation: Operation, named: boolean, failed: boolean): string {
+  return deed(operation, named).replace(/^\w+/, (word) => {
+    const verb = word.toLowerCase();
+    if (failed) return `tried to ${verb}`;
+    return irregular[verb] ?? verb.replace(/e?$/, "ed");
+  });
 }

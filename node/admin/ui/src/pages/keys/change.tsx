@@ -2,6 +2,7 @@ import { useState } from "preact/hooks";
 import { api, ok } from "../../api/client";
 import { Copy, Dialog, Field, Form } from "../../kit";
 import { TenantField } from "../tenants/field";
+import { TenantNameAndId } from "../tenants/name";
 import { tierSourceWords } from "../tenants/tier";
 import { LimitFields, limitOf } from "../tiers/limit";
 import type { Key } from "./key";
@@ -13,7 +14,7 @@ function KeyText({ of: k, title, onClose }: { of: Key; title: string; onClose: (
   const close = () => (copied || warned ? onClose() : setWarned(true));
   return (
     <Dialog title={title} onClose={close}>
-      <p>Copy this key now. You cannot view it again. Anyone who has it can send requests as {k.tenant}.</p>
+      <p>Copy this key now. You cannot view it again. Anyone who has it can send requests as <TenantNameAndId id={k.tenant} />.</p>
       {k.tier && <p>It uses the tenant's tier, {k.tier} ({tierSourceWords(k.tier_source)}).</p>}
       <div class="command" onClickCapture={() => setCopied(true)} onCopy={() => setCopied(true)}>
         <code>{k.key}</code><Copy text={k.key ?? ""} label="Copy key" />
@@ -47,7 +48,7 @@ export function NewKey({ tenant, onClose }: { tenant?: string | undefined; onClo
   return (
     <Dialog title="New API key" onClose={onClose}>
       <Form submit="Create key" onSubmit={create} onCancel={onClose}>
-        <TenantField value={tenant} required autoFocus={!tenant} help="The tenant's ID. The key uses the tenant's tier." />
+        <TenantField value={tenant} required autoFocus={!tenant} help="Search by name or ID. The key uses the tenant's tier." />
         <Field label="Name" name="name" required autoFocus={Boolean(tenant)} placeholder="Nightly export" />
         <Field label="Expires after" name="for" options={lives} value="90d" />
         <details>

@@ -13,13 +13,13 @@ export function TrafficCharts({ steps, step }: ChartsProps) {
   const times = steps.map((s) => Date.parse(s.time) / 1000);
   const to = times.at(-1) ?? 0;
   const marks = useMarks();
-  const axis = { times, marks, from: Math.min(times[0] ?? 0, to - 10 * step), to, height: 140 };
+  const axis = { times, from: Math.min(times[0] ?? 0, to - 10 * step), to, height: 140 };
   const rate = (count: (s: Step) => number) => steps.map((s) => count(s) / step);
   const ofRequests = (value: (s: Step) => number) => steps.map((s) => (s.requests > 0 ? value(s) : null));
   const statuses = classes.map(([name, color]): Series => ({ label: name, color, area: name === "2xx", values: rate((s) => s.status[name] ?? 0) }));
   return (
     <div class="panels">
-      <Chart {...axis} label="Requests by status" unit="per second" format={perSecond} series={occurring(statuses)} />
+      <Chart {...axis} marks={marks} label="Requests by status" unit="per second" format={perSecond} series={occurring(statuses)} />
       <Chart {...axis} label="Latency" unit="percentiles" format={duration} series={[
         { label: "p50", values: ofRequests((s) => s.p50_ms), color: 3 },
         { label: "p95", values: ofRequests((s) => s.p95_ms), color: 1, area: true },

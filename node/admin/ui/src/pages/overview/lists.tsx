@@ -1,11 +1,14 @@
 import { useHref } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import { Badge, Loaded, Meter, percent, short, useLoad, type Load } from "../../kit";
+import { Badge, Loaded, Meter, percent, Rest, short, useLoad, type Load } from "../../kit";
+
+/** The length of each list. */
+const rows = 8;
 
 /** The tenants that have used most of their quota. */
 export function BusiestTenants() {
   const href = useHref();
-  const use = useLoad((signal) => ok(api.GET("/api/v1/usage", { params: { query: { sort: "-used_ratio", limit: 8 } }, signal })), [], { every: 15_000 });
+  const use = useLoad((signal) => ok(api.GET("/api/v1/usage", { params: { query: { sort: "-used_ratio", limit: rows } }, signal })), [], { every: 15_000 });
   return (
     <section>
       <h2><a href={href("/tenants", undefined, { sort: "-used_ratio" })}>Tenants by quota used</a></h2>
@@ -15,20 +18,22 @@ export function BusiestTenants() {
             {items.map((t) => (
               <li key={t.tenant}>
                 <a href={href("/tenants", t.tenant)} title={t.tenant}><bdi>{t.name ?? t.tenant}</bdi></a>
-                <Meter value={t.used} of={t.limit} label={`${t.tenant}: quota used`} />
+                <Meter value={t.used} of={t.limit} label={`${t.name ?? t.tenant}: quota used`} />
               </li>
             ))}
           </ul>
         )}
       </Loaded>
+      <Rest shown={rows} total={use.data?.total ?? 0}><a href={href("/tenants")}>View all tenants</a></Rest>
     </section>
   );
 }
 
-type Live = { routes: Schema<"Traffic">[] };
+type Live = { routes: Schema<"Traffic">[]; more_routes?: number };
 
 /** The routes with the highest share of errors, then the busiest. */
 export function WorstRoutes({ traffic }: { traffic: Load<Live> }) {
+  const routeCount = (traffic.data?.routes.length ?? 0) + (traffic.data?.more_routes ?? 0);
   const href = useHref();
   return (
     <section>
@@ -36,7 +41,7 @@ export function WorstRoutes({ traffic }: { traffic: Load<Live> }) {
       <Loaded of={traffic} lines={5}>
         {({ routes }) => (
           <ul>
-            {routes.toSorted((a, b) => b.error_ratio - a.error_ratio || b.requests - a.requests).slice(0, 8).map((r) => (
+            {routes.toSorted((a, b) => b.error_ratio - a.error_ratio || b.requests - a.requests).slice(0, rows).map((r) => (
               <li key={r.name}>
                 <a href={href("/requests", undefined, { route: r.name, status: r.error_ratio > 0 ? "5xx" : undefined })}>{r.name}</a>
                 <span class="figures">
@@ -48,6 +53,7 @@ export function WorstRoutes({ traffic }: { traffic: Load<Live> }) {
           </ul>
         )}
       </Loaded>
+      <Rest shown={rows} total={routeCount}><a href={href("/routes")}>View all routes</a></Rest>
     </section>
   );
 }
@@ -63,7 +69,7 @@ export function Services() {
         {({ items }) => (
           <ul>
             {items.map((s) => ({ name: s.name, all: s.endpoints.length, up: s.endpoints.filter(serves).length }))
-              .toSorted((a, b) => a.up / a.all - b.up / b.all || a.name.localeCompare(b.name)).slice(0, 8).map((s) => (
+              .toSorted((a, b) => a.up / a.all - b.up / b.all || a.name.localeCompare(b.name)).slice(0, rows).map((s) => (
                 <li key={s.name}>
                   <a href={href("/routes", undefined, { service: s.name })}>{s.name}</a>
                   <Badge state={s.up === s.all ? "good" : s.up === 0 ? "bad" : "warn"}>{s.up} of {s.all} up</Badge>
@@ -72,6 +78,7 @@ export function Services() {
           </ul>
         )}
       </Loaded>
+      <Rest shown={rows} total={services.data?.items.length ?? 0}><a href={href("/routes")}>View all services</a></Rest>
     </section>
   );
 }

@@ -6,6 +6,7 @@ import { may } from "../../session";
 import { useStore } from "../../store";
 import { ExceptionDialog, lift } from "../security/ban";
 import { changes } from "../security/changes";
+import { Target } from "../security/target";
 import { identitiesOf, type Line } from "./line";
 import { Offer } from "./offer";
 
@@ -43,7 +44,7 @@ export function Banned({ line }: { line: Line }) {
     <>
       <Loaded of={load} lines={2}>
         {(ban) => !ban ? <Offer text="This ban has ended, or it is set in the configuration file.">{allBans}</Offer> : (
-          <Offer text={<><code>{ban.target}</code> is banned until <Time at={ban.until} as="minute" />.</>}>
+          <Offer text={<><Target of={ban.target} /> is banned until <Time at={ban.until} as="minute" />.</>}>
             {may("operator") && <Action look="main" run={() => lift(ban)}>Lift ban</Action>}
             {may("operator") && !callers.includes(ban.target) && <button type="button" onClick={() => setExempting(true)}>Exempt this caller…</button>}
             {allBans}

@@ -5,6 +5,7 @@ import { Action, Loaded, toast, useLoad } from "../../kit";
 import { may } from "../../session";
 import { BanDialog } from "../security/ban";
 import { FalseAlarm } from "../security/false-alarm";
+import { useTenantName } from "../tenants/name";
 import { fetchTenant } from "../tenants/tenant";
 import { Banned, isBanned } from "./banned";
 import { Limited } from "./limited";
@@ -26,9 +27,10 @@ export function NextStep({ x, line }: { x: Schema<"Explanation">; line: Line }) 
 function Suspended({ tenant }: { tenant: string }) {
   const href = useHref();
   const load = useLoad((signal) => fetchTenant(tenant, signal), [tenant]);
+  const name = useTenantName(tenant);
   const resume = async () => {
     await ok(api.POST("/api/v1/tenants/{id}/resume", { params: { path: { id: tenant } } }));
-    toast(`${tenant} resumed`);
+    toast(`${name} resumed`);
     load.reload();
   };
   return (

@@ -7,6 +7,7 @@ import { may } from "../../session";
 import { Exchange, fetchPayloads } from "../captures/payload";
 import { Exclude } from "../security/exclude";
 import { useRuleWords } from "../security/rulewords";
+import { TenantNameAndId } from "../tenants/name";
 import { type Line, originWords, stateOf } from "./line";
 import { BanCaller, NextStep } from "./next-step";
 import { tierSourceWords } from "../tenants/tier";
@@ -50,7 +51,7 @@ function Told({ x, line }: { x: Explanation; line: Line }) {
           {line.route ? <>{line.route}{line.service && <> to service {line.service}</>}{line.operation && <small> {line.operation}</small>}</> : "No route matched, or the request was rejected before routing."}
         </Step>
         <Step title="Caller">
-          {line.tenant ? <><a href={href("/tenants", line.tenant)}>{line.tenant}</a>{line.tier && `, tier ${line.tier}`}{x.tier_source && ` (${tierSourceWords(x.tier_source)})`}</> : "No tenant"}
+          {line.tenant ? <><a href={href("/tenants", line.tenant)}><TenantNameAndId id={line.tenant} /></a>{line.tier && `, tier ${line.tier}`}{x.tier_source && ` (${tierSourceWords(x.tier_source)})`}</> : "No tenant"}
           {" "}<small>{[line.auth, line.tenant_source && `tenant from ${line.tenant_source}`, line.subject, line.key_id].filter(Boolean).join(" · ")}</small>
         </Step>
         {x.firewall && <Found title="Firewall" found={x.firewall} onExclude={setRule} />}

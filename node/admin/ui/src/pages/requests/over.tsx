@@ -1,4 +1,5 @@
 import type { ComponentChildren } from "preact";
+import { useQuery } from "../../address";
 import type { Schema } from "../../api/client";
 import { Chart, type Series } from "../../kit";
 import { useMarks } from "../audit/marks";
@@ -15,7 +16,8 @@ export function CountsChart({ counts, label, note, series }: {
 }) {
   const steps = counts.steps.slice(Math.max(counts.steps.findIndex((s) => s.requests > 0), 0));
   const times = steps.map((s) => Date.parse(s.time) / 1000);
-  const marks = useMarks();
+  const [{ tenant }] = useQuery();
+  const marks = useMarks(tenant);
   const to = times.at(-1) ?? 0;
   return (
     <Chart label={label} unit={<>per {stepWords(counts.step_seconds)}{note}</>} times={times} marks={marks} from={Math.min(times[0] ?? 0, to - 10 * counts.step_seconds)} to={to} height={150}

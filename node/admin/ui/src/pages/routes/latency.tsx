@@ -3,7 +3,6 @@ import { liveQuery, useHref, useRange } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { loadSteps, measuredWords, type Subject } from "../../api/history";
 import { Badge, Chart, duration, Loaded, Name, percent, short, Time, useLoad } from "../../kit";
-import { useMarks } from "../audit/marks";
 import { TenantName, useKnownNames } from "../tenants/name";
 
 type Endpoint = Schema<"EndpointTraffic">;
@@ -103,7 +102,6 @@ function subjectOf({ operation, service, route, tenant }: Endpoint): Subject {
 
 function Lines({ of, measured }: { of: readonly { label: string; subject: Subject }[]; measured: number }) {
   const range = useRange();
-  const marks = useMarks();
   const asked = JSON.stringify(of);
   const load = useLoad(
     (signal) => Promise.all(of.map(async ({ label, subject }) => ({ label, ...await loadSteps(subject, range, measured, signal) }))),
@@ -118,7 +116,7 @@ function Lines({ of, measured }: { of: readonly { label: string; subject: Subjec
           const known = new Map(steps.filter((s) => s.requests > 0).map((s) => [Date.parse(s.time) / 1000, s.p95_ms]));
           return { label: label.length > 40 ? `${label.slice(0, 39)}…` : label, values: times.map((at) => known.get(at) ?? null) };
         });
-        return series.some((s) => s.values.some((v) => v !== null)) && <Chart label="Latency of the slowest endpoints" unit="p95" times={times} marks={marks} series={series} format={duration} />;
+        return series.some((s) => s.values.some((v) => v !== null)) && <Chart label="Latency of the slowest endpoints" unit="p95" times={times} series={series} format={duration} />;
       }}
     </Loaded>
   );

@@ -4,11 +4,12 @@ import { api, ok, type Schema } from "../../api/client";
 import { loadSteps, measuredWords } from "../../api/history";
 import { bytes, duration, Empty, exact, Loaded, percent, short, Stat, useLoad } from "../../kit";
 import { TrafficCharts } from "../overview/charts";
+import { TenantName } from "../tenants/name";
 import { LimitHits } from "../tiers/hits";
 import { limitWords } from "../tiers/limit";
 import { Configure } from "./configure";
 import { Latency } from "./latency";
-import { Callers, quotas, Request, responseWords, useModeWords } from "./words";
+import { Callers, commaList, quotas, Request, responseWords, useModeWords } from "./words";
 
 /** One route: its settings, and figures about its requests. */
 export function OneRoute({ name }: { name: string }) {
@@ -72,7 +73,10 @@ export function splitWords(s: NonNullable<Schema<"Route">["split"]>[number]) {
 function Facts({ of: r, at, count }: { of: Schema<"Route">; at: number; count: number }) {
   const href = useHref();
   const modeOf = useModeWords();
-  const services = [...Object.entries(r.service_for?.tenants ?? {}), ...Object.entries(r.service_for?.tiers ?? {}).map(([tier, s]) => [`tier ${tier}`, s])];
+  const services = [
+    ...Object.entries(r.service_for?.tenants ?? {}).map(([id, s]) => <><TenantName id={id} />: {s}</>),
+    ...Object.entries(r.service_for?.tiers ?? {}).map(([tier, s]) => `tier ${tier}: ${s}`),
+  ];
   const facts: [string, ComponentChildren][] = [
     ["Requests", <Request key="request" of={r} />],
     ["Precedence", `${exact(at)} of ${exact(count)} (the most specific route wins)`],
@@ -84,7 +88,7 @@ function Facts({ of: r, at, count }: { of: Schema<"Route">; at: number; count: n
     ["Cost per request", r.cost_from ? `reported in the response: ${r.cost_from}` : r.cost > 0 && `${exact(r.cost)} quota ${r.cost === 1 ? "unit" : "units"}`],
     ["Response", r.answer && `${responseWords(r.answer)}${r.answer.retry_after_seconds ? `, retry after ${duration(r.answer.retry_after_seconds * 1000)}` : ""}`],
     ["Service", r.service && <a href={href("/routes", undefined, { service: r.service })}>{r.service}</a>],
-    ["Service overrides", services.map(([who, s]) => `${who ?? ""}: ${s ?? ""}`).join(", ")],
+    ["Service overrides", services.length > 0 && commaList(services)],
     ["Split", r.split?.map((s) => splitWords(s)).join("; ")],
     ["Request changes", r.request_changes?.join(", ")],
     ["Response changes", r.response_changes?.join(", ")],

@@ -4,6 +4,7 @@ import { api, ok, type Schema } from "../../api/client";
 import { Action, Badge, Dialog, Empty, exact, Field, Form, Loaded, short, Time, toast, useLoad } from "../../kit";
 import { may } from "../../session";
 import { Person } from "../operators/person";
+import { TenantName } from "../tenants/name";
 import { Configure } from "./configure";
 import { Latency } from "./latency";
 
@@ -105,7 +106,7 @@ function Holders({ of: holders }: { of: Capacity["holders"] }) {
     <small class="below">
       {holders.map((h, i) => (
         <span key={h.tenant ?? h.address}>
-          {i > 0 && ", "}{h.tenant ? <a href={href("/tenants", h.tenant)}>{h.tenant}</a> : h.address} holds {exact(h.slots)}
+          {i > 0 && ", "}{h.tenant ? <a href={href("/tenants", h.tenant)}><TenantName id={h.tenant} /></a> : h.address} holds {exact(h.slots)}
         </span>
       ))}
     </small>

@@ -1,6 +1,6 @@
 import { useHref, useQuery } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import { Badge, exact, Field, Form, Loaded, useLoad } from "../../kit";
+import { Badge, exact, Few, Field, Form, Loaded, useLoad } from "../../kit";
 import { responseWords } from "./words";
 
 type Match = Schema<"RouteMatch">;
@@ -52,7 +52,9 @@ function Verdict({ of: a }: { of: Match }) {
       {near.length > 0 && (
         <>
           <span class="tenant-quiet">These routes have higher precedence but do not match:</span>
-          <ol>{near.slice(0, 8).map((i) => <li key={i.place + i.route}>{link(i.route)}: {i.misses.map((m) => conditions[m]).join(", ")} <small>{i.place}</small></li>)}</ol>
+          <Few of={near} first={8}>
+            {(shown) => <ol>{shown.map((i) => <li key={i.place + i.route}>{link(i.route)}: {i.misses.map((m) => conditions[m]).join(", ")} <small>{i.place}</small></li>)}</ol>}
+          </Few>
         </>
       )}
       {behind.length > 0 && <p class="tenant-quiet">Without this route, {link(behind[0]?.route ?? "")} would match{behind.length > 1 && `, followed by ${exact(behind.length - 1)} more`}.</p>}

@@ -1,7 +1,9 @@
+import type { ComponentChildren } from "preact";
 import type { Schema } from "../../api/client";
 import { Badge, exact } from "../../kit";
 import { modesIn } from "../security/modes";
 import { useFirewall } from "../security/stored";
+import { TenantName } from "../tenants/name";
 
 type Route = Schema<"Route">;
 
@@ -43,12 +45,17 @@ export const quotas: Record<Route["auth"], string> = {
 export function Callers({ of: r }: { of: Route }) {
   const deciders = [r.authorizer, r.rule && "a rule"].filter(Boolean).join(" and ");
   const open = r.auth !== "required" && deciders !== "";
-  const only = [...(r.tenants ?? []), ...(r.tiers ?? []).map((t) => `tier ${t}`)];
+  const only = [...(r.tenants ?? []).map((id) => <TenantName key={id} id={id} />), ...(r.tiers ?? []).map((t) => `tier ${t}`)];
   return (
     <>
-      {only.length > 0 ? <Badge state="info">{only.length > 3 ? `${exact(only.length)} tenants and tiers` : only.join(", ")}</Badge> : open ? `allowed by ${deciders}` : callers[r.auth]}
+      {only.length > 0 ? <Badge state="info">{only.length > 3 ? `${exact(only.length)} tenants and tiers` : commaList(only)}</Badge> : open ? `allowed by ${deciders}` : callers[r.auth]}
       {deciders && (only.length > 0 || !open) && <small class="below">allowed by {deciders}</small>}
       {r.require && <small class="below">requires {r.require.join(", ")}</small>}
     </>
   );
+}
+
+/** Joins items that may be more than text. */
+export function commaList(items: readonly ComponentChildren[]) {
+  return <span>{items.map((item, i) => <>{i > 0 && ", "}{item}</>)}</span>;
 }

@@ -1,7 +1,9 @@
 import { useEffect, useState } from "preact/hooks";
 import { api, ApiError, ok, type Schema } from "../../api/client";
-import { Action, Badge, Dialog, exact, Field, Form, Icon, Loaded, toast, useLoad } from "../../kit";
+import { Action, Badge, Dialog, exact, Few, Field, Form, Icon, Loaded, toast, useLoad } from "../../kit";
+import { TenantNameAndId } from "../tenants/name";
 import { changed } from "./changes";
+import { Target, tenantOf } from "./target";
 
 type Preview = Schema<"BanPreview">;
 type Where = Schema<"BanOnNodes">;
@@ -57,12 +59,12 @@ export function BanDialog({ targets, chosen: first = targets, why, onClose }: Di
   return (
     <Dialog title="Create ban" onClose={onClose}>
       <Form submit="Ban" look="danger" onSubmit={ban} onCancel={onClose}>
-        {targets.length < 2 ? <p class="target"><code>{targets[0]}</code></p> : (
+        {targets.length < 2 ? <p class="target"><Target of={targets[0] ?? ""} /></p> : (
           <div class="targets" role="group" aria-label="Targets to ban">
             {targets.map((t) => (
               <label key={t}>
                 <input type="checkbox" checked={chosen.includes(t)} onChange={(e) => setChosen(targets.filter((x) => (x === t ? e.currentTarget.checked : chosen.includes(x))))} />
-                <code>{t}</code>
+                <span><Target of={t} /></span>
               </label>
             ))}
           </div>
@@ -79,7 +81,7 @@ export function BanDialog({ targets, chosen: first = targets, why, onClose }: Di
 export function ExceptionDialog({ targets, onClose }: DialogProps) {
   const [target, setTarget] = useState(targets[0] ?? "");
   const [made, setMade] = useState(false);
-  const bans = useLoad((signal) => ok(api.GET("/api/v1/bans", { params: { query: { source: "operator", sort: "-until", limit: 20 } }, signal })), []);
+  const bans = useLoad((signal) => ok(api.GET("/api/v1/bans", { params: { query: { source: "operator", sort: "-until", limit: 1000 } }, signal })), []);
   if (made) {
     return (
       <Dialog title="Ban exception created" onClose={onClose}>
@@ -105,7 +107,7 @@ export function ExceptionDialog({ targets, onClose }: DialogProps) {
       <Loaded of={bans} lines={4}>
         {({ items }) => (
           <Form submit="Exempt" onCancel={onClose} onSubmit={save}>
-            <Target targets={targets} value={target} onInput={setTarget} />
+            <Caller targets={targets} value={target} onInput={setTarget} />
             <Field label="Duration" name="for" value={items[0] ? `ban ${items[0].target}` : "24h"}
               options={[...items.map((b) => [`ban ${b.target}`, `until the ban of ${b.target} ends`] as const), ...lengths]} />
             <Field label="Reason" name="reason" value="Customer banned by mistake" required />
@@ -116,10 +118,15 @@ export function ExceptionDialog({ targets, onClose }: DialogProps) {
   );
 }
 
-function Target({ targets, value, onInput }: { targets: readonly string[]; value: string; onInput: (value: string) => void }) {
-  if (targets.length < 2) return <p class="target"><code>{value}</code></p>;
-  return <Field label="Caller" name="target" options={targets.map((t) => [t, t] as const)} value={value} onInput={onInput} />;
+function Caller({ targets, value, onInput }: { targets: readonly string[]; value: string; onInput: (value: string) => void }) {
+  if (targets.length < 2) return <p class="target"><Target of={value} /></p>;
+  const tenant = tenantOf(value);
+  return <Field label="Caller" name="target" options={targets.map((t) => [t, t] as const)} value={value} onInput={onInput}
+    help={tenant && <TenantNameAndId id={tenant} />} />;
 }
+
+/** The most callers that a preview asks for. */
+const mostCallers = 1000;
 
 interface HitsProps {
   targets: readonly string[];
@@ -132,18 +139,28 @@ interface HitsProps {
 /** What the bans would have rejected in the last 15 minutes. */
 function Hits({ targets, ...rest }: HitsProps) {
   const previews = useLoad(
-    (signal) => Promise.all(targets.map((target) => ok(api.GET("/api/v1/bans:preview", { params: { query: { target } }, signal })))),
+    (signal) => Promise.all(targets.map((target) => ok(api.GET("/api/v1/bans:preview", { params: { query: { target, top: mostCallers } }, signal })))),
     [targets],
   );
   const fresh = previews.busy ? { ...previews, data: undefined } : previews; // figures of other targets would mislead
   return <section class="hits" aria-label="In the last 15 minutes"><Loaded of={fresh} lines={2}>{(all) => <Verdict {...rest} previews={all} />}</Loaded></section>;
 }
 
+function widestKind(p: Preview): string {
+  return ["tenant", "key", "subject", "address"].find((kind) => p.hit[kind]?.length) ?? "";
+}
+
+/** Whether the ban would hit more callers than the preview lists. */
+function isCut(p: Preview): boolean {
+  const kind = widestKind(p);
+  return (p.hit_total?.[kind] ?? 0) > mostCallers || p.cut?.includes(kind) === true;
+}
+
 /** The callers with good requests, by the widest identity that each ban's callers have. */
 function customers(previews: readonly Preview[]): { kind: string; value: string; target: string; good: number }[] {
   const all = new Map<string, ReturnType<typeof customers>[number]>();
   for (const p of previews) {
-    const kind = ["tenant", "key", "subject", "address"].find((k) => p.hit[k]?.length) ?? "";
+    const kind = widestKind(p);
     for (const { value, good } of p.hit[kind] ?? []) {
       const target = kind === "address" ? value : `${kind}=${value}`;
       all.set(target, { kind, value, target, good: good + (all.get(target)?.good ?? 0) });
@@ -155,6 +172,8 @@ function customers(previews: readonly Preview[]): { kind: string; value: string;
 function Verdict({ previews, done, except, exempt }: Omit<HitsProps, "targets"> & { previews: readonly Preview[] }) {
   const sum = (of: (t: Schema<"Tally">) => number) => previews.reduce((n, p) => n + of(p.total), 0);
   const good = sum((t) => t.good);
+  const callers = customers(previews);
+  const unlisted = good - callers.reduce((n, c) => n + c.good, 0);
   const partial = previews.find((p) => p.sample || !p.complete || p.missing.length > 0);
   return (
     <>
@@ -164,16 +183,21 @@ function Verdict({ previews, done, except, exempt }: Omit<HitsProps, "targets"> 
         <div><dd>{exact(sum((t) => t.refused + t.failed))}</dd><dt>unsuccessful requests</dt></div>
         <div class={good > 0 ? "warn" : "fine"}><dd>{exact(good)}</dd><dt>successful requests</dt></div>
       </dl>
-      <ul>
-        {customers(previews).map((c) => (
-          <li key={c.target}>
-            <span>{c.kind} <strong>{c.value}</strong>, {exact(c.good)} successful</span>
-            {except.includes(c.target) ? ( // a toast would be covered by the dialog, so the button to undo is here
-              <span class="exempt"><Badge state="good">Exempt until the ban ends</Badge><Action look="quiet" run={() => exempt(c.target, false)}>Remove</Action></span>
-            ) : <Action title={`Exempt ${c.target} until the ban ends`} run={() => exempt(c.target, true)}>Exempt</Action>}
-          </li>
-        ))}
-      </ul>
+      <Few of={callers} first={5} beyond={previews.some(isCut) && "Preview a narrower ban to see the others."}>
+        {(shown) => (
+          <ul>
+            {shown.map((c) => (
+              <li key={c.target}>
+                <span>{c.kind} <strong>{c.kind === "tenant" ? <TenantNameAndId id={c.value} /> : c.value}</strong>, {exact(c.good)} successful</span>
+                {except.includes(c.target) ? ( // a toast would be covered by the dialog, so the button to undo is here
+                  <span class="exempt"><Badge state="good">Exempt until the ban ends</Badge><Action look="quiet" run={() => exempt(c.target, false)}>Remove</Action></span>
+                ) : <Action title={`Exempt ${c.target} until the ban ends`} run={() => exempt(c.target, true)}>Exempt</Action>}
+              </li>
+            ))}
+          </ul>
+        )}
+      </Few>
+      {unlisted > 0 && <p class="rest">Other callers, such as anonymous ones, sent {exact(unlisted)} of the successful requests. Find them under Requests.</p>}
       {partial && <p><small>{gaps(partial)}</small></p>}
     </>
   );
@@ -204,7 +228,7 @@ function Spread({ kind, target }: { kind: "bans" | "allowances"; target: string 
         const all = nodes.length + waiting.length + missing.length;
         return (
           <p>
-            <code>{target}</code><br />
+            <Target of={target} /><br />
             <Badge state={nodes.length === all ? "good" : "warn"}>In force on {nodes.length} of {all} {all === 1 ? "node" : "nodes"}</Badge>{" "}
             until {new Date(until).toLocaleString([], { dateStyle: "medium", timeStyle: "short" })}
             {missing.length > 0 && <><br /><Icon name="warning" /> {missing.join(", ")} did not respond, and will apply it after reconnecting.</>}

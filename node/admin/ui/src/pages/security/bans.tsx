@@ -1,12 +1,13 @@
 import { useState } from "preact/hooks";
 import { useHref, useQuery } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import { Action, Badge, Choice, Dialog, Empty, exact, Field, Filters, Form, Icon, Loaded, short, Table, Time, toast, useLoad, type Column } from "../../kit";
+import { Action, Badge, Choice, Dialog, Empty, exact, Few, Field, Filters, Form, Icon, Loaded, short, Table, Time, toast, useLoad, type Column } from "../../kit";
 import { may } from "../../session";
 import { useStore } from "../../store";
 import { BanDialog, ExceptionDialog, lift, removeException } from "./ban";
 import { changed, changes, useFresh } from "./changes";
 import { Person } from "../operators/person";
+import { Target } from "./target";
 
 type Ban = Schema<"Ban">;
 
@@ -53,7 +54,7 @@ export function InForce() {
             {all.map(({ ban, kind }) => (
               <li key={`${kind} ${ban.target} ${ban.source}`}>
                 <div>
-                  <Badge state={kind === "ban" ? "bad" : "good"}>{kind === "ban" ? "Banned" : "Exempt"}</Badge> <code>{ban.target}</code>
+                  <Badge state={kind === "ban" ? "bad" : "good"}>{kind === "ban" ? "Banned" : "Exempt"}</Badge> <Target of={ban.target} />
                   <small> ends {ban.bans && "with its ban, "}<Time at={ban.until} as="ago" />{kind === "ban" && <> · {short(ban.hits)} hits</>} · {ban.reason}{ban.by && <> (<Person name={ban.by} />)</>}</small>
                 </div>
                 <End ban={ban} kind={kind} />
@@ -62,7 +63,9 @@ export function InForce() {
           </ul>
         )}
       </Loaded>
-      {bans.data?.next && <p><a href={href("/security", undefined, { tab: "bans" })}>View all bans</a></p>}
+      {(bans.data?.next ?? exceptions.data?.next) && (
+        <p class="rest">These are only the latest. <a href={href("/security", undefined, { tab: "bans" })}>View all bans and exceptions</a></p>
+      )}
     </section>
   );
 }
@@ -73,7 +76,7 @@ export function Bans() {
   const [adding, setAdding] = useState<"ban" | "exception">();
   const [targets, setTargets] = useState<string[]>();
   const columns = (kind: "ban" | "exception"): Column<Ban>[] => [
-    { title: "Target", cell: (b) => <code>{b.target}</code>, text: (b) => b.target, sort: "target" },
+    { title: "Target", cell: (b) => <Target of={b.target} />, text: (b) => b.target, sort: "target" },
     ...(kind === "ban" ? [{ title: "Action", cell: (b: Ban) => actions[b.action ?? ""] ?? b.action, text: (b: Ban) => b.action, minor: true }] : []),
     { title: "Reason", cell: (b) => b.reason, text: (b) => b.reason },
     { title: "Created by", cell: (b) => <Person name={b.by ?? b.source} />, text: (b) => b.by ?? b.source, minor: true },
@@ -157,7 +160,9 @@ function Lift() {
       {found && (
         <Dialog title="Lift recent automatic bans?" onClose={() => setFound(undefined)}>
           <p>{found.length === 0 ? "The detector created no bans in the last 15 minutes." : `The detector created ${banCount(found)} in the last 15 minutes.`}</p>
-          <ul>{found.slice(0, 10).map((b) => <li key={b.target}><code>{b.target}</code> <small>{b.reason}</small></li>)}</ul>
+          <Few of={found} first={10}>
+            {(shown) => <ul>{shown.map((b) => <li key={b.target}><Target of={b.target} /> <small>{b.reason}</small></li>)}</ul>}
+          </Few>
           <div class="buttons">
             {found.length > 0 && (
               <Action look="main" run={async () => {
@@ -183,22 +188,26 @@ function Suspects({ onBan }: { onBan: (target: string) => void }) {
     <section class="suspects">
       <h2>Repeated violations</h2>
       <Loaded of={suspects} lines={3}>
-        {({ items, missing }) => (
+        {({ items, missing, total = 0 }) => (
           <>
             {missing.length > 0 && <p><Badge state="warn">Incomplete</Badge> {missing.join(", ")} did not respond.</p>}
             {items.length === 0 ? <p class="none">No callers have repeated violations.</p> : (
-              <ul>
-                {items.slice(0, 20).map((s) => (
-                  <li key={`${s.target} ${s.rule}`}>
-                    <div>
-                      <a href={href("/security", undefined, filterOf(s))}><code>{s.target}</code></a>
-                      <small> {s.what}, <Time at={s.seen} as="ago" /></small>
-                    </div>
-                    <span class="number">{exact(Math.round(s.count))} of {exact(s.limit)}</span>
-                    {s.banned ? <Badge state="bad">Banned</Badge> : may("operator") && <button type="button" onClick={() => onBan(s.target)}>Ban</button>}
-                  </li>
-                ))}
-              </ul>
+              <Few of={items} first={20} beyond={total > items.length && "The others are further from a ban. Find them under Attacks."}>
+                {(shown) => (
+                  <ul>
+                    {shown.map((s) => (
+                      <li key={`${s.target} ${s.rule}`}>
+                        <div>
+                          <a href={href("/security", undefined, filterOf(s))}><Target of={s.target} /></a>
+                          <small> {s.what}, <Time at={s.seen} as="ago" /></small>
+                        </div>
+                        <span class="number">{exact(Math.round(s.count))} of {exact(s.limit)}</span>
+                        {s.banned ? <Badge state="bad">Banned</Badge> : may("operator") && <button type="button" onClick={() => onBan(s.target)}>Ban</button>}
+                      </li>
+                    ))}
+                  </ul>
+                )}
+              </Few>
             )}
           </>
         )}

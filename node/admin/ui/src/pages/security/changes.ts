@@ -2,7 +2,7 @@ import { useEffect } from "preact/hooks";
 import type { Load } from "../../kit";
 import { createStore } from "../../store";
 
-/** A counter that grows with each change of bans, bypasses and firewall rules, so that whatever shows them reloads. */
+/** A counter that grows with each change of bans, bypasses and security rules, so that whatever shows them reloads. */
 export const changes = createStore(0);
 
 export function changed(): void {

@@ -1,7 +1,8 @@
 import { useState } from "preact/hooks";
-import { api, ok } from "../../api/client";
-import { Dialog, exact, Field, Form, Loaded, useLoad } from "../../kit";
+import { api, ok, type Schema } from "../../api/client";
+import { Dialog, exact, Few, Field, Form, Loaded, useLoad } from "../../kit";
 import { TenantField } from "../tenants/field";
+import { TenantNameAndId } from "../tenants/name";
 import type { StoredRule } from "./modes";
 import { useRuleWords } from "./rulewords";
 import { NoExpiry } from "./setting";
@@ -59,11 +60,30 @@ export function Exclude({ rule: fixed, edited, onClose, ...suggested }: Props) {
   );
 }
 
+/** The most callers that the API counts. */
+const mostCallers = 100;
+
+/** The tenants in whose requests a rule has matched, or else the addresses. */
+function Callers({ by: { tenant = [], address = [] } }: Pick<Schema<"RequestCounts">, "by">) {
+  const callers = tenant.length > 0 ? tenant : address;
+  const line = ({ value, requests }: Schema<"TalliedItem">) => (
+    <li key={value}><span>{callers === tenant ? <TenantNameAndId id={value} /> : value}</span> {exact(requests)}</li>
+  );
+  return (
+    <>
+      <p><small>Exclude the rule only if you trust its callers. They include:</small></p>
+      <Few of={callers} first={3} beyond={callers.length === mostCallers && "Enter a route to see others."}>
+        {(shown) => <ul>{shown.map(line)}</ul>}
+      </Few>
+    </>
+  );
+}
+
 /** How often the rule matched where it would be excluded. */
 function Trial({ rule, tenant, route }: { rule: number; tenant: string; route: string }) {
   const trial = useLoad(
     (signal) => ok(api.GET("/api/v1/requests:count", {
-      params: { query: { since: "24h", rule: String(rule), by: "tenant,address", order: "requests", top: 3, ...(tenant && { tenant }), ...(route && { route }) } }, signal,
+      params: { query: { since: "24h", rule: String(rule), by: "tenant,address", order: "requests", top: mostCallers, ...(tenant && { tenant }), ...(route && { route }) } }, signal,
     })),
     [rule, tenant, route],
   );
@@ -73,9 +93,7 @@ function Trial({ rule, tenant, route }: { rule: number; tenant: string; route: s
         {({ total, by }) => (
           <>
             <p>In the last 24 hours, this rule matched <strong>{exact(total.requests)}</strong> {total.requests === 1 ? "request" : "requests"} in this scope.</p>
-            {total.requests > 0 && (
-              <p><small>Most came from {(by.tenant?.length ? by.tenant : by.address ?? []).map((i) => `${i.value} (${exact(i.requests)})`).join(", ")}. Exclude the rule only if you trust these callers.</small></p>
-            )}
+            {total.requests > 0 && <Callers by={by} />}
           </>
         )}
       </Loaded>

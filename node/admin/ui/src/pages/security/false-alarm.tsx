@@ -1,7 +1,8 @@
 import { useState } from "preact/hooks";
 import { useHref } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import { Badge, Dialog, exact, Field, Form, Loaded, Time, toast, useLoad } from "../../kit";
+import { Badge, Dialog, exact, Field, Form, Loaded, Rest, Time, toast, useLoad } from "../../kit";
+import { TenantName, useTenantName } from "../tenants/name";
 import { changed } from "./changes";
 import { useRuleWords } from "./rulewords";
 import { NoExpiry } from "./setting";
@@ -14,6 +15,7 @@ type Trial = Schema<"FalseAlarm">;
  */
 export function FalseAlarm({ id, tenant, onClose }: { id: string; tenant: string | undefined; onClose: () => void }) {
   const [tenantOnly, setTenantOnly] = useState(false);
+  const name = useTenantName(tenant ?? "");
   const path = "/api/v1/requests/{id}/allow";
   const trial = useLoad(
     (signal) => ok(api.POST(path, { params: { path: { id }, query: { dry_run: true } }, body: { tenant_only: tenantOnly }, signal })),
@@ -37,7 +39,7 @@ export function FalseAlarm({ id, tenant, onClose }: { id: string; tenant: string
             <Outcome x={x} />
             <Others others={x.others} onLeave={onClose} />
             {tenant && (
-              <Field label="Applies to" name="tenant_only" options={[["", "All callers"], ["yes", `Only the tenant ${tenant}`]]}
+              <Field label="Applies to" name="tenant_only" options={[["", "All callers"], ["yes", `Only the tenant ${name}${name === tenant ? "" : ` (${tenant})`}`]]}
                 value={tenantOnly ? "yes" : ""} onInput={(value) => setTenantOnly(value !== "")} />
             )}
             <Field label="Reason" name="reason" required placeholder="Forum posts contain SQL" />
@@ -92,9 +94,12 @@ function Others({ others, onLeave }: { others: Trial["others"]; onLeave: () => v
       </p>
       {latest.map((r) => (
         <div key={r.request_id}>
-          <small><a href={href("/requests", r.request_id)} onClick={onLeave}>{r.path}</a> from {r.tenant ?? r.client_ip}, <Time at={r.time} /></small>
+          <small><a href={href("/requests", r.request_id)} onClick={onLeave}>{r.path}</a> from {r.tenant ? <TenantName id={r.tenant} /> : r.client_ip}, <Time at={r.time} /></small>
         </div>
       ))}
+      <Rest shown={latest.length} total={requests}>
+        <a href={href("/security", undefined, { tab: "events", event: "waf", range: "24h" })} onClick={onLeave}>View all detections</a>
+      </Rest>
     </section>
   );
 }

@@ -27,7 +27,7 @@ export function Lists() {
         columns={[
           { title: "Name", cell: (l) => may("admin") ? <button type="button" class="link" onClick={() => setEditing(l)}>{l.name}</button> : l.name, text: (l) => l.name, sort: "id" },
           { title: "Action", cell: (l) => <Badge state={l.action === "deny" ? "bad" : "good"}>{l.action === "deny" ? "Deny" : "Allow"}</Badge>, text: (l) => l.action },
-          { title: "Networks", cell: (l) => <span title={l.networks.slice(0, 20).join("\n")}>{exact(l.networks.length)}</span>, text: (l) => l.networks.join(" "), number: true },
+          { title: "Networks", cell: (l) => <span title={someNetworks(l.networks)}>{exact(l.networks.length)}</span>, text: (l) => l.networks.join(" "), number: true },
           { title: "Route", cell: (l) => l.route ?? "all", text: (l) => l.route, minor: true },
           { title: "Reason", cell: (l) => l.reason, text: (l) => l.reason },
           { title: "Updated", cell: (l) => l.updated_at && <><Time at={l.updated_at} as="ago" /> <small><Person name={l.updated_by ?? ""} /></small></>, text: (l) => l.updated_at, sort: "updated", minor: true },
@@ -67,4 +67,10 @@ function Edit({ list, onDone, onClose }: { list: List | undefined; onDone: () =>
       {list && <div class="remove"><Action look="quiet" run={remove}>Delete list</Action></div>}
     </Dialog>
   );
+}
+
+function someNetworks(all: readonly string[]): string {
+  const lines = all.slice(0, 20);
+  if (all.length > lines.length) lines.push(`and ${exact(all.length - lines.length)} more in the CSV`);
+  return lines.join("\n");
 }

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { useHref, useQuery } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import { Choice, Empty, exact, Filters, Find, Table, useLoad } from "../../kit";
+import { Choice, Empty, exact, Few, Filters, Find, Table, useLoad } from "../../kit";
 import { may } from "../../session";
 import { Exclude } from "./exclude";
 import { useRuleWords } from "./rulewords";
@@ -18,6 +18,9 @@ const families = [
   ["disclosure", "Leaks in responses"], ["mail", "Mail injection"], ["reputation-scanner", "Scanners"], ["own", "Other"],
 ] as const;
 
+/** The most rules whose matches the API counts. */
+const mostMatched = 100;
+
 /** The mode, the exclusions and settings made by operators, and all firewall rules with what they detect. */
 export function Rules() {
   const [{ q, family, rule, tenant, route }] = useQuery();
@@ -25,7 +28,7 @@ export function Rules() {
   const [excluding, setExcluding] = useState(Number(rule) > 0);
   const [chosen, setChosen] = useState(Number(rule) || 0);
   // How often each rule matched in the last 24 hours.
-  const hits = useLoad((signal) => ok(api.GET("/api/v1/requests:count", { params: { query: { since: "24h", by: "rule", order: "requests", top: 100 } }, signal })), []);
+  const hits = useLoad((signal) => ok(api.GET("/api/v1/requests:count", { params: { query: { since: "24h", by: "rule", order: "requests", top: mostMatched } }, signal })), []);
   const matched = new Map(hits.data?.by.rule?.map((i) => [i.value, i.requests]));
   return (
     <>
@@ -64,14 +67,18 @@ function Matched({ items }: { items: readonly Item[] }) {
   return (
     <section class="inforce">
       <h2>Matched in the last 24 hours</h2>
-      <ul>
-        {items.slice(0, 6).map((i) => (
-          <li key={i.value}>
-            <div><a href={href("/security", undefined, { rule: i.value, range: "24h" })}>{words?.get(i.value)?.message ?? `Rule ${i.value}`}</a> <small>{i.value}</small></div>
-            <span class="number">{exact(i.requests)}</span>
-          </li>
-        ))}
-      </ul>
+      <Few of={items} first={6} beyond={items.length === mostMatched && "Find rarer matches under Events."}>
+        {(shown) => (
+          <ul>
+            {shown.map((i) => (
+              <li key={i.value}>
+                <div><a href={href("/security", undefined, { rule: i.value, range: "24h" })}>{words?.get(i.value)?.message ?? `Rule ${i.value}`}</a> <small>{i.value}</small></div>
+                <span class="number">{exact(i.requests)}</span>
+              </li>
+            ))}
+          </ul>
+        )}
+      </Few>
     </section>
   );
 }

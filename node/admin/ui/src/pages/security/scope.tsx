@@ -2,7 +2,7 @@ import { api, ok } from "../../api/client";
 import { Field, Name, useLoad } from "../../kit";
 import { TenantName } from "../tenants/name";
 
-/** The requests to which a bypass, a capture or a firewall rule applies. */
+/** The requests to which a bypass, a capture or a security rule applies. */
 export function Scope({ of: { tenant, route, mode } }: { of: { tenant?: string; route?: string; mode?: string } }) {
   const onRoute = route && <>the route <Name>{route}</Name></>;
   if (!tenant) return <>{onRoute ?? (mode ? "all routes without their own mode" : "all requests")}</>;

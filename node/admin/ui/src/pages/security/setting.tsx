@@ -2,6 +2,7 @@ import { useState } from "preact/hooks";
 import { api, ApiError, ok } from "../../api/client";
 import { Dialog, exact, Field, Form, whole } from "../../kit";
 import { TenantField } from "../tenants/field";
+import { TenantName } from "../tenants/name";
 import { byName, isSetting, modesIn, withRule, type Firewall, type Mode, type Route, type StoredRule } from "./modes";
 import { changeRule, freeName } from "./stored";
 
@@ -39,7 +40,7 @@ export function Setting({ firewall, edited, onClose }: Props) {
     const params = { path: { name: freeName(f.rules, ["dry-run"]) }, query: { dry_run: true } };
     const checked = await ok(api.PUT("/api/v1/security-rules/{name}", { params, body }));
     const [was, next] = plan({ ...body, tenant: checked.tenant });
-    await changeRule(next.name, was, next, "Firewall rule saved");
+    await changeRule(next.name, was, next, "Security rule saved");
     onClose();
   };
   const names = new Set([...f.routes.map((r) => r.name), ...(edited?.route ? [edited.route] : [])]);
@@ -64,7 +65,7 @@ export function Setting({ firewall, edited, onClose }: Props) {
 }
 
 export function NoExpiry() {
-  return <p><strong>Firewall rules do not expire.</strong> This change applies on all nodes until an admin undoes it.</p>;
+  return <p><strong>Security rules do not expire.</strong> This change applies on all nodes until an admin undoes it.</p>;
 }
 
 /** Which routes get the rule's mode, and which keep another one because a more specific setting wins. */
@@ -82,7 +83,7 @@ function Effect({ before, rule }: { before: Firewall; rule: StoredRule }) {
   return (
     <section class="hits" aria-label="Effect">
       {[...outcomes].map(([words, of]) => <p key={words}>{words}: <RouteNames of={of} /></p>)}
-      {!rule.tenant && tenants.size > 0 && <p>Tenants with their own mode keep it: <Some of={[...tenants]} /></p>}
+      {!rule.tenant && tenants.size > 0 && <p>Tenants with their own mode keep it: <Some of={[...tenants]} tenants /></p>}
     </section>
   );
 }
@@ -91,8 +92,15 @@ export function RouteNames({ of }: { of: readonly Route[] }) {
   return <Some of={[...new Set(of.map((r) => r.name))]} />;
 }
 
-/** The first few names of a list. */
-function Some({ of }: { of: readonly string[] }) {
-  const shown = of.slice(0, 4).map((name, i) => <span key={name}>{i > 0 && ", "}<code><bdi>{name}</bdi></code></span>);
-  return <>{shown}{of.length > shown.length && ` and ${exact(of.length - shown.length)} more`}</>;
+/** The first few routes or tenants of a list within a sentence, and a button for the others. */
+function Some({ of, tenants = false }: { of: readonly string[]; tenants?: boolean }) {
+  const [all, setAll] = useState(false);
+  const shown = all ? of : of.slice(0, 4);
+  const more = of.length - shown.length;
+  return (
+    <>
+      {shown.map((name, i) => <span key={name}>{i > 0 && ", "}{tenants ? <TenantName id={name} /> : <code><bdi>{name}</bdi></code>}</span>)}
+      {more > 0 && <> and <button type="button" class="link" onClick={() => setAll(true)}>{exact(more)} more</button></>}
+    </>
+  );
 }

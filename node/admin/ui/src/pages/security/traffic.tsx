@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { useHref, useQuery, useRange } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import { Badge, Empty, exact, Icon, Loaded, short, useLoad } from "../../kit";
+import { Badge, Empty, exact, Few, Icon, Loaded, short, useLoad } from "../../kit";
 import { may } from "../../session";
 import { BanDialog, ExceptionDialog } from "./ban";
 import { InForce } from "./bans";
@@ -12,7 +12,9 @@ import { banTargets, count, dimensions, dimensionsOf, exceptionTargets, filters,
 
 type Counts = Schema<"RequestCounts">;
 
-const shown = 8;
+/** How many values of a dimension are shown at first, and how many the API returns at most. */
+const firstValues = 8;
+const mostValues = 100;
 
 /** Rejected requests over time, and their common properties. Each value is a filter. */
 export function Traffic() {
@@ -24,7 +26,7 @@ export function Traffic() {
   const by = dimensions.map((d) => d.name).join(",");
   const counts = useLoad(
     (signal) => ok(api.GET("/api/v1/requests:count", {
-      params: { query: { ...(JSON.parse(key) as typeof asked), since: range.since, ...(range.until && { until: range.until }), by, order: kind, top: shown, health_checks: false } }, signal,
+      params: { query: { ...(JSON.parse(key) as typeof asked), since: range.since, ...(range.until && { until: range.until }), by, order: kind, top: mostValues, health_checks: false } }, signal,
     })),
     [key, range.since, range.until, kind, by],
     { every: range.seconds > 900 ? 60_000 : 15_000 },
@@ -33,7 +35,7 @@ export function Traffic() {
   const bans = banTargets(asked);
   const exceptions = exceptionTargets(asked);
   const banNetworks = (data: Counts) => {
-    const networks = (data.by.network ?? []).filter((n) => count(n, kind) > 0);
+    const networks = (data.by.network ?? []).filter((n, at) => count(n, kind) > 0 && (at < firstValues || mostlyBad(n, data.total, kind)));
     const target = (n: { value: string }) => banTargets({ ...asked, address: n.value })[0] ?? n.value;
     setDialog({ targets: networks.map(target), chosen: networks.filter((n) => mostlyBad(n, data.total, kind)).map(target) });
   };
@@ -122,12 +124,17 @@ function Filtered() {
     <div class="chips" role="group" aria-label="Filters">
       {given.map(([name, words]) => (
         <button key={name} type="button" aria-label={`Remove filter ${words} ${asked[name] ?? ""}`} onClick={() => setQuery({ [name]: undefined }, "push")}>
-          <small>{words}</small> <span>{asked[name]}</span> <Icon name="close" />
+          <small>{words}</small> <span><Value of={name} text={asked[name] ?? ""} /></span> <Icon name="close" />
         </button>
       ))}
       <a href={href("/requests", undefined, { ...asked, kind: kindOf(query.kind) })}>View requests</a>
     </div>
   );
+}
+
+/** A value of a dimension or a filter. */
+function Value({ of, text }: { of: string; text: string }) {
+  return of === "tenant" ? <TenantName id={text} /> : <>{text}</>;
 }
 
 function Nothing({ filtered }: { filtered: boolean }) {
@@ -159,7 +166,7 @@ function StandOut({ counts, kind, onBan }: { counts: Counts; kind: Kind; onBan: 
         const on = query[filter] === first.value;
         return (
           <button key={name} type="button" aria-pressed={on} onClick={() => setQuery({ [filter]: on ? undefined : first.value }, "push")}>
-            <small>{one}</small> <span>{first.value}</span>{" "}
+            <small>{one}</small> <span><Value of={name} text={first.value} /></span>{" "}
             <strong>{Math.round(shareOf(first, counts.total, kind) * 100)}%</strong>
           </button>
         );
@@ -179,18 +186,22 @@ function Dimension({ name, title, filter, counts, kind }: (typeof dimensions)[nu
   return (
     <section class={isHarmless(kind) ? "dimension harmless" : "dimension"} aria-label={title}>
       <h2>{title} <small>{kindWords[kind].toLowerCase()} · successful</small></h2>
-      <ul>
-        {items.map((i) => (
-          <li key={i.value}>
-            <button type="button" aria-pressed={query[filter] === i.value} onClick={() => setQuery({ [filter]: query[filter] === i.value ? undefined : i.value }, "push")}>
-              <span class="share" style={{ width: `${Math.min(shareOf(i, counts.total, kind), 1) * 100}%` }} />
-              <span class="value" title={i.value}>{name === "rule" && words ? <>{words.get(i.value)?.message ?? "Rule"} <small>{i.value}</small></> : name === "tenant" ? <TenantName id={i.value} /> : i.value}</span>{" "}
-              <span class="count" title={`${exact(count(i, kind))} ${kindWords[kind].toLowerCase()}`}>{short(count(i, kind))}</span>{" "}
-              <span class="good" title={`${exact(i.good)} successful`}>{short(i.good)}</span>
-            </button>
-          </li>
-        ))}
-      </ul>
+      <Few of={items} first={firstValues} beyond={items.length === mostValues && "Add a filter to see others."}>
+        {(shown) => (
+          <ul>
+            {shown.map((i) => (
+              <li key={i.value}>
+                <button type="button" aria-pressed={query[filter] === i.value} onClick={() => setQuery({ [filter]: query[filter] === i.value ? undefined : i.value }, "push")}>
+                  <span class="share" style={{ width: `${Math.min(shareOf(i, counts.total, kind), 1) * 100}%` }} />
+                  <span class="value" title={i.value}>{name === "rule" && words ? <>{words.get(i.value)?.message ?? "Rule"} <small>{i.value}</small></> : <Value of={name} text={i.value} />}</span>{" "}
+                  <span class="count" title={`${exact(count(i, kind))} ${kindWords[kind].toLowerCase()}`}>{short(count(i, kind))}</span>{" "}
+                  <span class="good" title={`${exact(i.good)} successful`}>{short(i.good)}</span>
+                </button>
+              </li>
+            ))}
+          </ul>
+        )}
+      </Few>
     </section>
   );
 }

@@ -1,6 +1,7 @@
 import { useRef, useState } from "preact/hooks";
 import { api, ok } from "../../api/client";
-import { Field, Name, useLoad } from "../../kit";
+import { Field, Name, Rest, useLoad } from "../../kit";
+import { useTenantName } from "./name";
 
 interface Props {
   value?: string | undefined;
@@ -15,12 +16,13 @@ interface Props {
  * turns a name into an id, because a tenant may name itself after another one.
  */
 export function TenantField({ help, onInput, ...rest }: Props) {
-  const [q, setQ] = useState("");
+  const [q, setQ] = useState<string>(); // undefined: nothing has been typed
   const box = useRef<HTMLDivElement>(null);
-  const found = useLoad(async (signal) => (q ? (await ok(api.GET("/api/v1/usage", { params: { query: { q, limit: 5 } }, signal }))).items : []), [q]);
-  const tenants = found.data ?? [];
+  const found = useLoad(async (signal) => (q ? ok(api.GET("/api/v1/usage", { params: { query: { q, limit: 5 } }, signal })) : undefined), [q]);
+  const tenants = found.data?.items ?? [];
   const offered = tenants.filter((t) => t.tenant !== q);
-  const name = tenants.find((t) => t.tenant === q)?.name;
+  const given = useTenantName(rest.value ?? "");
+  const name = q === undefined && given !== rest.value ? given : tenants.find((t) => t.tenant === q)?.name;
   const type = (text: string) => {
     setQ(text.trim());
     onInput?.(text);
@@ -43,6 +45,7 @@ export function TenantField({ help, onInput, ...rest }: Props) {
               <bdi>{t.name ?? t.tenant}</bdi> {t.name && <small>{t.tenant}</small>}
             </button>
           ))}
+          <Rest shown={tenants.length} total={found.data?.total ?? 0}>Type more to find the others.</Rest>
         </div>
       )}
     </div>

@@ -17,7 +17,7 @@ export function Traffic({ tenant }: { tenant: string }) {
     const times = stepTimes(range, seconds, h.step_seconds);
     return { times, series: lines(h, times), per: `per ${stepWords(h.step_seconds)}`, within: measuredWords(range, seconds) };
   }, [tenant, range, by], { every: 10_000 });
-  const marks = useMarks();
+  const marks = useMarks(tenant);
   const controls = (
     <Switch label="Requests by" options={[["route", "by route"], ["node", "by node"]]} value={by}
       onChange={(name) => setQuery({ by: name === "route" ? undefined : name })} />

@@ -4,6 +4,7 @@ import { api, ok } from "../../api/client";
 import { Badge, duration, Loaded, Time, useLoad, type State } from "../../kit";
 import { Changes as Differences, Deed } from "../audit";
 import { Person } from "../operators/person";
+import { eventWords } from "../security/events";
 
 /** The fields of an access or security log line that are shown here. */
 export interface Line {
@@ -48,7 +49,7 @@ export function Requests({ tenant }: { tenant: string }) {
   return (
     <>
       {load.data && load.data.failed.length > 0 && (
-        <Part title="Errors" all={href("/requests", undefined, { tenant, status: "5xx" })}><RequestLines lines={load.data.failed} /></Part>
+        <Part title="Recent errors" all={href("/requests", undefined, { tenant, status: "5xx" })}><RequestLines lines={load.data.failed} /></Part>
       )}
       <Part title="Recent requests" all={href("/requests", undefined, { tenant })}>
         <Loaded of={load} lines={4}>
@@ -90,7 +91,7 @@ export function Events({ tenant }: { tenant: string }) {
   })), [tenant, since, until], { every: 15_000 });
   const lines = (load.data?.items ?? []) as unknown as Line[];
   return (
-    <Part title="Security events" all={href("/security", undefined, { tenant })}>
+    <Part title="Recent security events" all={href("/security", undefined, { tab: "events", tenant })}>
       <Loaded of={load} lines={2}>
         {() => lines.length === 0 ? <p class="tenant-quiet">None in this time range.</p> : (
           <div class="tenant-scroll">
@@ -100,7 +101,7 @@ export function Events({ tenant }: { tenant: string }) {
                 {lines.map((e, i) => (
                   <tr key={`${e.request_id ?? ""}${i}`}>
                     <td>{e.request_id ? <a href={href("/requests", e.request_id)}><Time at={e.time} /></a> : <Time at={e.time} />}</td>
-                    <td>{e.kind}{e.action && <small class="below">{e.action}</small>}</td>
+                    <td>{eventWords[e.kind ?? ""] ?? e.kind}{e.action && <small class="below">{e.action}</small>}</td>
                     <td>{e.method} {e.path}{(e.reason ?? e.rule) && <small class="below">{e.reason ?? `rule ${e.rule ?? ""}`}</small>}</td>
                     <td class="minor">{e.client_ip}</td>
                   </tr>
@@ -119,7 +120,7 @@ export function Changes({ tenant }: { tenant: string }) {
   const href = useHref();
   const load = useLoad((signal) => ok(api.GET("/api/v1/audit", { params: { query: { kind: "tenant", id: tenant, limit: 5 } }, signal })), [tenant]);
   return (
-    <Part title="Changes" all={href("/audit", undefined, { kind: "tenant", id: tenant })}>
+    <Part title="Recent changes" all={href("/audit", undefined, { kind: "tenant", id: tenant })}>
       <Loaded of={load} lines={2}>
         {({ items }) => items.length === 0 ? <p class="tenant-quiet">No changes yet. This tenant's settings come from its tokens and the configuration.</p> : (
           <table class="tenant-lines tenant-changes">

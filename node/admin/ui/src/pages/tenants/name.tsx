@@ -10,24 +10,30 @@ const names = createStore<ReadonlyMap<string, string | undefined>>(new Map());
 /** When each name was asked for, in milliseconds. */
 const asked = new Map<string, number>();
 
-/** The first page of all tenants, and when it was asked for. With most platforms that is all, so one call is enough. */
-let first: { at: number; page: ReturnType<typeof list> } | undefined;
+operator.subscribe(() => asked.clear());
 
-operator.subscribe(() => {
-  asked.clear();
-  first = undefined;
-});
+/** The ids that the next calls will ask for. */
+const waiting: string[] = [];
 
-const fresh = (at = 0) => Date.now() - at < 60_000;
-const list = (query: { limit?: number; tenant?: string }) => ok(api.GET("/api/v1/usage", { params: { query } }));
+/** So many of the longest ids fit into a URL that proxies accept. */
+const idsPerCall = 50;
 
-async function load(id: string): Promise<void> {
-  if (fresh(asked.get(id))) return;
+/** Asks for a name, together with the others that the page needs at this moment. */
+function ask(id: string): void {
+  if (!id || Date.now() - (asked.get(id) ?? 0) < 60_000) return;
   asked.set(id, Date.now());
-  if (!first || !fresh(first.at)) first = { at: Date.now(), page: list({ limit: 1000 }) };
-  const { items, next } = await first.page;
-  const tenant = items.find((t) => t.tenant === id) ?? (next ? (await list({ tenant: id })).items[0] : undefined);
-  rememberName(id, tenant?.name);
+  if (waiting.length === 0) setTimeout(loadWaiting);
+  waiting.push(id);
+}
+
+function loadWaiting(): void {
+  while (waiting.length > 0) load(waiting.splice(0, idsPerCall)).catch(() => undefined); // without names, the ids are shown
+}
+
+async function load(ids: readonly string[]): Promise<void> {
+  const response = await ok(api.GET("/api/v1/tenants:names", { params: { query: { ids: ids.join(" ") } } }));
+  const found = new Map(Object.entries(response.names));
+  names.set(new Map([...names.get(), ...ids.map((id) => [id, found.get(id)] as const)]));
 }
 
 /** Tells the other parts of the UI a name that a page has loaded or changed. */
@@ -43,7 +49,7 @@ export function useKnownNames(): ReadonlyMap<string, string | undefined> {
 
 /** A tenant's name if it has one. Otherwise the id. */
 export function useTenantName(id: string): string {
-  useEffect(() => void load(id).catch(() => undefined), [id]); // without names, the ids are shown
+  useEffect(() => ask(id), [id]);
   return useKnownNames().get(id) ?? id;
 }
 
@@ -51,4 +57,10 @@ export function useTenantName(id: string): string {
 export function TenantName({ id }: { id: string }) {
   const name = useTenantName(id);
   return <Name title={name === id ? id : `${name} (${id})`}>{name}</Name>;
+}
+
+/** A tenant's name with its id beside it, for where an operator decides: tenants can share a name, and phones have no hover. */
+export function TenantNameAndId({ id }: { id: string }) {
+  const name = useTenantName(id);
+  return <><Name>{name}</Name>{name !== id && <> <small><Name>{id}</Name></small></>}</>;
 }

@@ -1,36 +1,18 @@
 import { useState } from "preact/hooks";
 import { useHref } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import { Action, Badge, Dialog, exact, Field, Form, Icon, Loaded, Meter, Time, useLoad, type Load } from "../../kit";
+import { Action, Badge, Dialog, exact, Few, Field, Form, Loaded, Meter, Time, useLoad, type Load } from "../../kit";
 import { may } from "../../session";
+import { StartBypass } from "../bypasses/start";
 import { Person } from "../operators/person";
 import { amountIn, windowWords } from "../tiers/limit";
+import { amount, routeOf, titleOf, type Usage } from "./amounts";
+import { AddCredit, Correct, ResetUsage } from "./bookings";
 import { RouteLimit } from "./change";
 import { useTenantName } from "./name";
 import type { Applied } from "./raise";
 
 type Tenant = Schema<"Tenant">;
-type Usage = Schema<"TenantUsage">["items"][number];
-
-/** Steps of a limit as a number of its unit. */
-function inUnit(steps: number, u: Usage): number {
-  return steps / 10 ** (u.decimals ?? 0);
-}
-
-/** A number of a limit, with its unit unless that is requests. */
-export function amount(steps: number, u: Usage): string {
-  return u.unit ? `${exact(inUnit(steps, u), u.decimals)} ${u.unit}` : exact(steps);
-}
-
-/** The route of a route's limit; empty for another limit. */
-function routeOf(policy: string): string {
-  return policy.startsWith("route:") ? policy.slice("route:".length) : "";
-}
-
-/** A limit's name for people. */
-function titleOf(policy: string): string {
-  return policy === "tenant" ? "all routes" : routeOf(policy) || policy;
-}
 
 /** Limits with one item for the credits that pay for the same requests. Used-up ones are left out, unless all are. */
 function withBalances(items: readonly Usage[]): Usage[] {
@@ -48,7 +30,7 @@ function withBalances(items: readonly Usage[]): Usage[] {
 /** How many entries of a ledger are shown at first. */
 const newestEntries = 5;
 
-type Doing = "credit" | "correct" | { route: string } | { limit: Usage } | undefined;
+type Doing = "credit" | "reset" | "correct" | "bypass" | { route: string } | { limit: Usage } | undefined;
 
 interface PlanProps {
   id: string;
@@ -77,16 +59,24 @@ export function Plan({ id, tenant, usage, onDone }: PlanProps) {
         <h2>Limits</h2>
         {may("operator") && (
           <>
-            <button type="button" onClick={() => setDoing({ route: "" })}><Icon name="plus" /> Add route limit</button>
-            <button type="button" disabled={!usage.data} onClick={() => setDoing("credit")}><Icon name="plus" /> Add credit</button>
-            <button type="button" disabled={!usage.data} onClick={() => setDoing("correct")}><Icon name="plus" /> Add correction</button>
+            <button type="button" disabled={!usage.data} onClick={() => setDoing("credit")}>Add credit</button>
+            <button type="button" disabled={!usage.data} onClick={() => setDoing("reset")}>Reset usage</button>
           </>
         )}
       </header>
       <Loaded of={usage} lines={2}>{(u) => <Limits items={withBalances(u.items)} applied={u.limits ?? []} tenant={tenant} change={change} />}</Loaded>
-      {account.data && <Ledger id={id} balances={account.data.balances} items={account.data.items} onDone={done} />}
+      {may("operator") && (
+        <p class="tenant-rare">
+          <button type="button" class="link" onClick={() => setDoing({ route: "" })}>Add route limit</button>
+          <button type="button" class="link" disabled={!usage.data} onClick={() => setDoing("correct")}>Add correction</button>
+          <button type="button" class="link" onClick={() => setDoing("bypass")}>Bypass limits</button>
+        </p>
+      )}
+      {account.data && <Ledger id={id} {...account.data} onDone={done} />}
       {tenant?.notes && <p class="tenant-quiet">{tenant.notes}</p>}
       {doing === "credit" && <AddCredit {...dialog} items={items} onDone={() => done(`Credit added for ${name}`)} />}
+      {doing === "reset" && <ResetUsage {...dialog} items={items} onDone={() => done(`Usage reset for ${name}`)} />}
+      {doing === "bypass" && <StartBypass tenant={id} onClose={close} />}
       {doing === "correct" && <Correct {...dialog} items={items} onDone={() => done(`Usage corrected for ${name}`)} />}
       {typeof doing === "object" && "route" in doing && (
         <RouteLimit {...dialog} route={doing.route} own={tenant?.routes} usage={items} onDone={() => done("Route limit updated")} />
@@ -149,9 +139,14 @@ function LimitName({ limit: u, applied }: { limit: Usage; applied: Applied | und
 }
 
 /** The balance of a tenant, and the newest entries of its ledger with their reasons. */
-function Ledger({ id, balances, items, onDone }: { id: string; balances: Schema<"Balance">[]; items: Schema<"LedgerEntry">[]; onDone: (text: string) => void }) {
+function Ledger({ id, balances, items, next, onDone }: {
+  id: string;
+  balances: Schema<"Balance">[];
+  items: Schema<"LedgerEntry">[];
+  next?: string;
+  onDone: (text: string) => void;
+}) {
   const href = useHref();
-  const [all, setAll] = useState(false);
   if (items.length === 0) return null;
   const remove = async (credit: string) => {
     await ok(api.DELETE("/api/v1/tenants/{id}/credits/{credit}", { params: { path: { id, credit } } }));
@@ -175,16 +170,19 @@ function Ledger({ id, balances, items, onDone }: { id: string; balances: Schema<
           {b.expires && <small> · {exact(b.expiring ?? 0, 9)} expire <Time at={b.expires} as="ago" /></small>}
         </p>
       ))}
-      <table class="tenant-lines">
-        <thead>
-          <tr>
-            <th scope="col">Ledger</th><th scope="col" class="number">Amount</th><th scope="col">Reason</th><th scope="col" class="minor">Expires</th>
-            <th scope="col" class="number"><a href={href("/audit", undefined, { kind: "account", id })}>Audit log</a></th>
-          </tr>
-        </thead>
-        <tbody>{(all ? items : items.slice(0, newestEntries)).map(line)}</tbody>
-      </table>
-      {!all && items.length > newestEntries && <button type="button" class="quiet" onClick={() => setAll(true)}>Show earlier entries</button>}
+      <Few of={items} first={newestEntries} beyond={next && "The audit log has earlier entries."}>
+        {(shown) => (
+          <table class="tenant-lines">
+            <thead>
+              <tr>
+                <th scope="col">Ledger</th><th scope="col" class="number">Amount</th><th scope="col">Reason</th><th scope="col" class="minor">Expires</th>
+                <th scope="col" class="number"><a href={href("/audit", undefined, { kind: "account", id })}>Audit log</a></th>
+              </tr>
+            </thead>
+            <tbody>{shown.map(line)}</tbody>
+          </table>
+        )}
+      </Few>
     </div>
   );
 }
@@ -202,58 +200,6 @@ interface DialogProps {
   name: string;
   onClose: () => void;
   onDone: () => void;
-}
-
-/** The fields limit and amount of a credit or a correction. */
-function BookingFields({ items, help }: { items: readonly Usage[]; help: (limit: Usage) => string }) {
-  const limits = items.filter((u) => !u.reserve);
-  const [name, setName] = useState(limits.at(-1)?.policy);
-  const chosen = limits.find((u) => u.policy === name);
-  return (
-    <>
-      <Field label="Limit" name="limit" value={name} onInput={setName}
-        options={limits.map((u) => [u.policy, `${titleOf(u.policy)}: ${amount(u.limit, u)} per ${windowWords(u.per ?? u.window)}`] as const)} />
-      <Field label={`Amount (${chosen?.unit ?? "requests"})`} name="amount" required help={chosen && help(chosen)} />
-    </>
-  );
-}
-
-/** Gives a tenant a credit. */
-function AddCredit({ id, name, items, onClose, onDone }: DialogProps & { items: readonly Usage[] }) {
-  const save = async (v: Record<string, string>) => {
-    const body = { limit: v.limit, amount: amountIn(v.amount ?? ""), for: v.for, reason: v.reason ?? "", ...(v.id && { id: v.id }) };
-    await ok(api.POST("/api/v1/tenants/{id}/credits", { params: { path: { id } }, body }));
-    onDone();
-  };
-  return (
-    <Dialog title={`Add credit for ${name}`} onClose={onClose}>
-      <Form submit="Add" onSubmit={save} onCancel={onClose}>
-        <BookingFields items={items} help={() => "Spent after the limit is reached. Credit does not renew, and is kept if the tier changes."} />
-        <Field label="Expires" name="for" value="365d" options={[["365d", "in a year"], ["90d", "in 90 days"], ["30d", "in 30 days"], ["7d", "in 7 days"]]} />
-        <Field label="Order number" name="id" help="Optional. Prevents adding the same credit twice." />
-        <Field label="Reason" name="reason" required placeholder="Bought on 3 November" />
-      </Form>
-    </Dialog>
-  );
-}
-
-/** Corrects what a tenant has used. */
-function Correct({ id, name, items, onClose, onDone }: DialogProps & { items: readonly Usage[] }) {
-  const save = async (v: Record<string, string>) => {
-    const sign = v.direction === "refund" ? -1 : 1;
-    const body = { limit: v.limit, amount: sign * amountIn(v.amount ?? ""), reason: v.reason ?? "" };
-    await ok(api.POST("/api/v1/tenants/{id}/corrections", { params: { path: { id } }, body }));
-    onDone();
-  };
-  return (
-    <Dialog title={`Add a usage correction for ${name}`} onClose={onClose}>
-      <Form submit="Add" onSubmit={save} onCancel={onClose}>
-        <Field label="Correction" name="direction" value="refund" options={[["refund", "Refund: decrease usage"], ["charge", "Charge: increase usage"]]} />
-        <BookingFields items={items} help={(u) => `Current usage: ${amount(u.used, u)}. Usage reports and billing exports are not affected.`} />
-        <Field label="Reason" name="reason" required placeholder="Our retries in incident 7" help="Shown in the audit log." />
-      </Form>
-    </Dialog>
-  );
 }
 
 /** Sets a tenant's own numbers for a limit of its tier. */

@@ -63,7 +63,7 @@ export function useRejections(tenant: string): Load<Rejections> {
   const { since, until } = useRange();
   return useLoad(async (signal) => {
     const counts = await ok(api.GET("/api/v1/requests:count", {
-      params: { query: { tenant, status: "429", by: "limit", order: "requests", since, ...(until && { until }) } }, signal,
+      params: { query: { tenant, status: "429", by: "limit", order: "requests", top: 100, since, ...(until && { until }) } }, signal,
     }));
     const items = (counts.by.limit ?? []).map(({ value, requests }) => {
       const [part = "", ...name] = value.split(" ");

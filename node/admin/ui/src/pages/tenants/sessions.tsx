@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { api, ok, type Schema } from "../../api/client";
-import { Action, Badge, Dialog, exact, Field, Form, Loaded, Time, toast, useLoad } from "../../kit";
+import { Action, Badge, Dialog, exact, Few, Field, Form, Loaded, Time, toast, useLoad } from "../../kit";
 import { may } from "../../session";
 import { UserSessions } from "../sessions";
 import { useTenantName } from "./name";
@@ -40,7 +40,7 @@ export function TenantSessions({ tenant }: { tenant: string }) {
 
 /** Who is signed in to this page, and the links that nobody has used yet. */
 export function OperatorSessions() {
-  const load = useLoad((signal) => ok(api.GET("/api/v1/operator-sessions", { params: { query: { sort: "-began", limit: 100 } }, signal })), [], { every: 15_000 });
+  const load = useLoad((signal) => ok(api.GET("/api/v1/operator-sessions", { params: { query: { sort: "-began", limit: 1000 } }, signal })), [], { every: 15_000 });
   const end = async (id: string) => {
     await ok(api.DELETE("/api/v1/operator-sessions/{id}", { params: { path: { id } } }));
     load.reload();
@@ -48,7 +48,13 @@ export function OperatorSessions() {
   return (
     <section class="tenant-part">
       <header><h2>Active sessions</h2></header>
-      <Loaded of={load} lines={2}>{({ items }) => <SessionLines items={items} end={may("admin") ? end : undefined} />}</Loaded>
+      <Loaded of={load} lines={2}>
+        {({ items, next }) => (
+          <Few of={items} first={20} beyond={next && <><code>sluice tenant session list --operators</code> lists all.</>}>
+            {(shown) => <SessionLines items={shown} end={may("admin") ? end : undefined} />}
+          </Few>
+        )}
+      </Loaded>
     </section>
   );
 }

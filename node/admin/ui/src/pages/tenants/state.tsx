@@ -19,7 +19,15 @@ export function TenantState({ of }: { of: Facts }) {
   return <Badge state={state}>{word}</Badge>;
 }
 
-/** The same word, for CSV. */
+/** What an operator most likely wants to do about a tenant in this state. */
+export function mainAction(t: Facts): "resume" | "bans" | "raise" | "limits" {
+  if (t.suspended) return "resume";
+  if (t.banned) return "bans";
+  const limited = t.used >= t.limit || (t.refused > 0 && !t.raised_until);
+  return limited ? "raise" : "limits";
+}
+
+/** The word of the state, for CSV. */
 export function stateWord(of: Facts): string {
   return stateOf(of)[1];
 }

@@ -3,7 +3,7 @@ import { useRange } from "../../address";
 import type { Schema } from "../../api/client";
 import { exact, Meter, Time } from "../../kit";
 import { windowWords } from "../tiers/limit";
-import { amount } from "./plan";
+import { amount } from "./amounts";
 import type { Rejections } from "./raise";
 import { tierSourceWords } from "./tier";
 

@@ -4,7 +4,6 @@ import { useHref, useQuery } from "../../address";
 import { api, ApiError, ok, tagged, type Schema } from "../../api/client";
 import { Action, Copy, Failure, Name, Tabs, toast, useLoad } from "../../kit";
 import { may } from "../../session";
-import { StartBypass } from "../bypasses/start";
 import { TenantDomains } from "../domains/of-tenant";
 import { TenantKeys } from "../keys/of-tenant";
 import { Latency } from "../routes/latency";
@@ -18,7 +17,7 @@ import { Plan } from "./plan";
 import { endRaise, enforcedLimits, fetchUsage, RaiseLimit, Raises, RejectionCauses, useRejections, type Cause } from "./raise";
 import { TenantSessions } from "./sessions";
 import { SideLimits } from "./side-limits";
-import { TenantState } from "./state";
+import { mainAction, TenantState } from "./state";
 import { Summary } from "./summary";
 import { UsageReport } from "./usage";
 
@@ -47,7 +46,7 @@ function useTab(): (typeof tabs)[number][0] {
   return tabs.find(([name]) => name === (missing ?? query.tab))?.[0] ?? "";
 }
 
-type Doing = "details" | "limits" | "raise" | "bypass" | "suspend" | undefined;
+type Doing = "details" | "limits" | "raise" | "suspend" | undefined;
 
 export function OneTenant({ id }: { id: string }) {
   const href = useHref();
@@ -87,24 +86,32 @@ export function OneTenant({ id }: { id: string }) {
   };
   const resume = () => ok(api.POST("/api/v1/tenants/{id}/resume", { params: { path: { id } } }));
   const tab = useTab();
+  const { route } = useLocation();
+  const state = listed && t && {
+    ...listed, ...(quota && { used: quota.used, limit: quota.limit }), suspended: t.suspended, banned: Boolean(bans.data?.targets.length),
+  };
+  const main = state ? mainAction(state) : undefined;
+  const look = (action: typeof main) => (action === main ? "main" : undefined); // a button keeps its place when the state changes
   return (
     <div class="tenants">
       <header class="tenants-head">
         <div class="tenant-title">
           <div>
             <h1><Name>{title}</Name></h1>
-            {listed && t && <TenantState of={{ ...listed, ...(quota && { used: quota.used, limit: quota.limit }), suspended: t.suspended, banned: Boolean(bans.data?.targets.length) }} />}
+            {state && <TenantState of={state} />}
           </div>
-          <p><a href={href("/tenants")}>All tenants</a> / <code><Name>{id}</Name></code><Copy text={id} label="Copy ID" /></p>
+          <p>
+            <a href={href("/tenants")}>All tenants</a> / <code><Name>{id}</Name></code><Copy text={id} label="Copy ID" />
+            {may("operator") && <button type="button" class="link" disabled={!t} onClick={() => setDoing("details")}>Edit details</button>}
+          </p>
         </div>
         {may("operator") && (
           <div class="tenant-doing">
-            <button type="button" disabled={!t} onClick={() => setDoing("details")}>Edit details</button>
-            <button type="button" disabled={!t} onClick={() => setDoing("limits")}>Change limits</button>
-            <button type="button" onClick={() => raise()}>Raise temporarily</button>
-            <button type="button" onClick={() => setDoing("bypass")}>Bypass limits</button>
+            {main === "bans" && <button type="button" class="main" onClick={() => route(href("/security", undefined, { tab: "bans" }))}>Review bans</button>}
+            <button type="button" class={look("limits")} disabled={!t} onClick={() => setDoing("limits")}>Change limits</button>
+            <button type="button" class={look("raise")} onClick={() => raise()}>Raise temporarily</button>
             {t?.suspended ? <Action look="main" run={() => resume().then(() => done(`${title} resumed`))}>Resume</Action>
-              : <button type="button" onClick={() => setDoing("suspend")}>Suspend</button>}
+              : <button type="button" class="risky" onClick={() => setDoing("suspend")}>Suspend</button>}
           </div>
         )}
       </header>
@@ -138,7 +145,6 @@ export function OneTenant({ id }: { id: string }) {
         <RaiseLimit tenant={id} usage={usage.data} causes={[...(cause ? [cause] : []), ...rejections.data?.items ?? []]}
           onClose={close} onDone={(of) => done(`Limit raised for ${title}`, () => endRaise(id, of))} />
       )}
-      {doing === "bypass" && <StartBypass tenant={id} onClose={close} />}
       {doing === "suspend" && <Suspend id={id} onClose={close} onDone={() => done(`${title} suspended`, resume)} />}
     </div>
   );

@@ -1,6 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
 import { api, ApiError, ok, type Schema } from "../../api/client";
-import { exact, Loaded, Name, Time, useLoad } from "../../kit";
+import { exact, Few, Loaded, Name, Time, useLoad } from "../../kit";
 
 type TierLimit = Schema<"TierLimit">;
 
@@ -53,29 +53,31 @@ export function PastHits({ tier, limits, index }: { tier: string; limits: TierLi
   );
 }
 
-function Hits({ of: { summary, total, items: counted, spared = [], unit, notes } }: { of: Schema<"TierPreview"> }) {
-  const [all, setAll] = useState(false);
+function Hits({ of: { summary, total, items: counted, spared = [], spared_total = 0, unit, notes } }: { of: Schema<"TierPreview"> }) {
   const items = [...counted, ...spared];
-  const shown = all ? items : items.slice(0, firstTenants);
+  const isCut = items.length < total + spared_total;
   return (
     <div class={`tenant-preview ${items.length > 0 ? "bad" : ""}`}>
       <p role="status">{summary}</p>
       {items.length > 0 && (
-        <table class="tenant-lines">
-          <thead><tr><th scope="col">Tenant</th><th scope="col" class="number">Times</th><th scope="col" class="number">Peak</th><th scope="col" class="minor">Peak from</th></tr></thead>
-          <tbody>
-            {shown.map((hit) => (
-              <tr key={hit.tenant}>
-                <td><Name title={hit.tenant}>{hit.name ?? hit.tenant}</Name>{hit.spared_by && <small class="below">has {hit.spared_by} for now</small>}</td>
-                <td class="number">{exact(hit.windows)}</td>
-                <td class="number">{exact(hit.peak, 9)} {unit}</td>
-                <td class="minor"><Time at={hit.peak_from} as="minute" /></td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
+        <Few of={items} first={firstTenants} beyond={isCut && <>The others used less. <code>sluice tier set --dry-run --top N</code> can list them.</>}>
+          {(shown) => (
+            <table class="tenant-lines">
+              <thead><tr><th scope="col">Tenant</th><th scope="col" class="number">Times</th><th scope="col" class="number">Peak</th><th scope="col" class="minor">Peak from</th></tr></thead>
+              <tbody>
+                {shown.map((hit) => (
+                  <tr key={hit.tenant}>
+                    <td><Name title={hit.tenant}>{hit.name ?? hit.tenant}</Name>{hit.spared_by && <small class="below">has {hit.spared_by} for now</small>}</td>
+                    <td class="number">{exact(hit.windows)}</td>
+                    <td class="number">{exact(hit.peak, 9)} {unit}</td>
+                    <td class="minor"><Time at={hit.peak_from} as="minute" /></td>
+                  </tr>
+                ))}
+              </tbody>
+            </table>
+          )}
+        </Few>
       )}
-      {shown.length < items.length && <button type="button" class="quiet" onClick={() => setAll(true)}>Show {counted.length < total ? "the largest" : "all"} {items.length}</button>}
       {notes && <p><small>{notes.join(" ")}</small></p>}
     </div>
   );

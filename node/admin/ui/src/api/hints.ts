@@ -1,0 +1,12 @@
+/** The API's advice that names a flag or a command, and what to do in the admin UI instead. */
+const hints = [
+  [/add --create \(in the API: [^)]*\)/, "first create it under Tenants"],
+  [/, or add --by-name \(in the API: [^)]*\)/, ""],
+  [/with --revoke-made \(in the API: [^)]*\)/, "again and choose to revoke them"],
+  [/sluice tenant list --all shows/, "the page Tenants shows"],
+] as const;
+
+/** Rewrites an error or a warning of the API for somebody who has no terminal. */
+export function forBrowser(text: string): string {
+  return hints.reduce((result, [advice, instead]) => result.replace(advice, instead), text);
+}
