@@ -57,9 +57,11 @@ func (t *transfer) bucket(l *rateLimit) (*limiter.Rule, limiter.Key) {
 // take uses as many of the wanted steps as l has free.
 func (t *transfer) take(now limiter.Instant, l *rateLimit, wanted int64) (steps int64, left supply) {
 	rule, key := t.bucket(l)
-	// A hold that gets only a part has what was at hand. Only a rejection says that the limit has no more.
-	for steps < wanted && (!t.fixed || t.mayAsk(rule, key)) {
-		ch := limiter.Charge{Rule: rule, Key: key, Cost: 1, Hold: limiter.NewHold(wanted-steps, t.fixed)}
+	steps = collect(wanted, func(most int64) int64 {
+		if t.fixed && !t.mayAsk(rule, key) {
+			return 0
+		}
+		ch := limiter.Charge{Rule: rule, Key: key, Cost: 1, Hold: limiter.NewHold(most, t.fixed)}
 		q, fits := t.node.chargeAlone(now, ch)
 		if !fits {
 			if q.Unanswered || q.BurstRefused {
@@ -68,19 +70,39 @@ func (t *transfer) take(now limiter.Instant, l *rateLimit, wanted int64) (steps 
 			if t.retry != nil {
 				t.retry.refused[key] = true
 			}
-			break
+			return 0
 		}
 		t.node.Limiter.Settle(now, &ch, q.Held)
 		if q.Held == 0 { // a handover has released the hold
 			left = unknown
-			break
 		}
-		steps += q.Held
-	}
+		return q.Held
+	})
 	if t.fixed && steps == 0 && l.after(t.debt.route) != nil && t.postpone(rule, key) {
 		left = awaited
 	}
 	return steps, left
+}
+
+// collect calls get until it has the wanted steps, or gets none. A part is only what was at hand, and does not say that
+// the limit has no more. A node that stops keeps nothing at hand, and gets a single step whenever it asks for too many.
+// So collect searches for an amount that fits.
+func collect(wanted int64, get func(most int64) int64) (steps int64) {
+	most := wanted
+	for steps < wanted {
+		got := get(most)
+		if got == 0 {
+			break
+		}
+		steps += got
+		if got < most {
+			most /= 2
+		} else {
+			most *= 2
+		}
+		most = min(most, wanted-steps)
+	}
+	return steps
 }
 
 // chargeAlone makes one charge outside a transaction. In a cluster it may wait for the authority.
