@@ -58,7 +58,7 @@ export function Search() {
       {!counts.error && (!counts.data ? <Skeleton lines={6} /> : counts.data.total.requests > 0 && (
         <CountsChart counts={counts.data} label="Requests" note={<Counted counts={counts.data} />} series={[
           { label: "all", of: (t) => t.requests, area: true },
-          { label: "rejected", of: (t) => t.refused - t.benign, color: 2 },
+          { label: "rejected", of: (t) => t.refused - t.benign, color: 5 },
           { label: "failed", of: (t) => t.failed, color: "bad" },
         ]} />
       ))}

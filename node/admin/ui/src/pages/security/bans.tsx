@@ -49,7 +49,7 @@ export function InForce() {
     <section class="inforce">
       <h2>Active bans and exceptions</h2>
       <Loaded of={bans} lines={2}>
-        {() => all.length === 0 ? <p>No active bans. To ban a caller, select a value above.</p> : (
+        {() => all.length === 0 ? <p class="none">No active bans. To ban a caller, filter by it or open the tab Bans.</p> : (
           <ul>
             {all.map(({ ban, kind }) => (
               <li key={`${kind} ${ban.target} ${ban.source}`}>

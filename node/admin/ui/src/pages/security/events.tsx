@@ -26,7 +26,7 @@ interface Event {
 }
 
 const kinds = [
-  ["", "All but operators' changes"], ["ban", "Banned requests"], ["ban_made", "Bans created"], ["ban_over", "Bans ended"], ["detector", "Detector findings"],
+  ["", "All but changes"], ["ban", "Banned requests"], ["ban_made", "Bans created"], ["ban_over", "Bans ended"], ["detector", "Detector findings"],
   ["waf", "Firewall detections"], ["waf_response", "Leaks in responses"], ["validation", "Failed validation"], ["connection", "Connections"],
   ["audit", "Operators' changes"],
 ] as const;

@@ -10,5 +10,5 @@ export function tenantOf(target: string): string | undefined {
 export function Target({ of }: { of: string }) {
   const id = tenantOf(of) ?? "";
   const name = useTenantName(id);
-  return <><code><bdi>{of}</bdi></code>{name !== id && <> (<Name>{name}</Name>)</>}</>;
+  return <><code><bdi>{of}</bdi></code>{name !== id && <> <Name title={name}>{`(${name})`}</Name></>}</>;
 }
