@@ -99,7 +99,7 @@ func findPrefixToStrip(ctx context.Context, document string) string {
 	if _, err := readDocument(ctx, onSameHost(at, link), true); err == nil {
 		return ""
 	}
-	return prefix
+	return strings.TrimRight(prefix, "/")
 }
 
 // targetOfRedirect returns the path to which a URL redirects, or "".

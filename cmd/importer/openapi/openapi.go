@@ -58,20 +58,19 @@ func Read(from string, text []byte, probed Probed) (d *draft.Draft, notes []stri
 	}}
 
 	routes := documentedRoutes(root, base)
-	strips := probed.Strip != "" && strings.HasPrefix(base+"/", probed.Strip+"/")
-	if strips {
-		for i := range routes {
-			routes[i].strip = probed.Strip
-		}
-		notes = append(notes, "The service has the root path "+probed.Strip+", so the routes remove it with strip.")
+	// With a root path, every route is below it. Another route would reach the same handlers without their protection.
+	var strip string
+	if probed.Strip != "" && strings.HasPrefix(base+"/", probed.Strip+"/") {
+		strip = probed.Strip
+		notes = append(notes, "The service has the root path "+strip+". Call it below that path, which sluice strips.")
 	}
 	for _, path := range probed.HealthChecks {
-		routes.add(route{path: path, auth: "none", health: true})
+		routes.add(route{path: strip + path, auth: "none", health: true})
 	}
 	var health, open, protected []*draft.Route
 	for _, r := range routes.withOtherSlash() {
 		e := &draft.Route{Value: conf.Route{Path: r.path, Methods: r.methods, Service: name, Auth: r.auth}}
-		e.Value.Strip = r.strip
+		e.Value.Strip = strip
 		switch {
 		case r.auth != "none":
 			protected = append(protected, e)
@@ -82,7 +81,7 @@ func Read(from string, text []byte, probed Probed) (d *draft.Draft, notes []stri
 			open = append(open, e)
 		}
 	}
-	rest := &draft.Route{Value: conf.Route{Path: "/*", Service: name, Auth: "none"}}
+	rest := &draft.Route{Value: conf.Route{Path: strip + "/*", Service: name, Strip: strip, Auth: "none"}}
 	rest.Heading = "What the document does not have, such as WebSockets, /docs and redirects for a trailing slash."
 	if len(health) > 0 {
 		health[0].Heading = "Health checks use no quota."
@@ -95,30 +94,24 @@ func Read(from string, text []byte, probed Probed) (d *draft.Draft, notes []stri
 	case len(protected) == 0:
 		notes = append(notes, NoAuthentication)
 	case origin != "":
-		notes = append(notes, leaveToService(protected)...)
+		notes = append(notes, leaveToService(protected, rest)...)
 	default:
 		notes = append(notes, requireToken(protected, rest)...)
 	}
 	d.Routes = slices.Concat(health, open, protected)
-	if !routes.has(route{path: "/*"}) {
+	if !routes.has(route{path: rest.Value.Path}) {
 		d.Routes = append(d.Routes, rest)
-	}
-	if below := draft.Below(probed.Strip); strips && !routes.has(route{path: below}) {
-		d.Routes = append(d.Routes, &draft.Route{
-			Heading: "The same below the root path. Give both routes the same auth.",
-			Value:   conf.Route{Path: below, Service: name, Strip: probed.Strip, Auth: "none"},
-		})
 	}
 	return d, notes, nil
 }
 
 // leaveToService lets the credentials of protected routes pass unchecked, and returns what to tell the user.
-func leaveToService(protected []*draft.Route) (notes []string) {
+func leaveToService(protected []*draft.Route, rest *draft.Route) (notes []string) {
 	for _, e := range protected {
 		e.Value.Auth = "none"
 	}
 	protected[0].Heading = "The service checks the credentials of these operations. For tenants and their quotas, " +
-		"name the issuer of the tokens below auth, and remove auth: none here and from /*."
+		"name the issuer of the tokens below auth, and remove auth: none here and from " + rest.Value.Path + "."
 	return []string{"The service checks the credentials of " + count(protected) +
 		" itself. The file says how to let sluice check them."}
 }
@@ -155,7 +148,6 @@ type route struct {
 	path    string
 	methods []string // nil: all
 	auth    string
-	strip   string
 	health  bool
 }
 

@@ -72,10 +72,12 @@ func TestAfterInitAServiceIsReachedBelowItsPrefix(t *testing.T) {
 		flags    []string
 		document string
 		paths    string
+		closed   string // second paths to the same handlers
 	}{
-		{app: "plain", flags: rootPath, paths: "/api/items /api/health /api/docs /api/openapi.json /items /docs"},
-		{app: "without_docs", flags: rootPath, paths: "/api/items /items"},
-		{app: "without_redirects", flags: rootPath, paths: "/api/items /items"},
+		{app: "plain", flags: rootPath, paths: "/api/items /api/health /api/docs /api/openapi.json", closed: "/items /health"},
+		{app: "plain", flags: []string{"--root-path", "/api/"}, paths: "/api/items", closed: "/items"},
+		{app: "without_docs", flags: rootPath, paths: "/api/items", closed: "/items"},
+		{app: "without_redirects", flags: rootPath, paths: "/api/items", closed: "/items"},
 		{app: "with_root_path", paths: "/api/items /api/openapi.json /items"},
 		{app: "mounted", document: "/api/openapi.json", paths: "/api/items /api/docs /health"},
 		{app: "mounted", flags: []string{"--root-path", "/v1"}, document: "/api/openapi.json", paths: "/v1/api/items"},
@@ -84,6 +86,9 @@ func TestAfterInitAServiceIsReachedBelowItsPrefix(t *testing.T) {
 		t.Run(c.app, func(t *testing.T) {
 			app := testkit.StartASGI(t, filepath.Join(testkit.Root(t), "test/testdata"), "prefixes:"+c.app, c.flags...)
 			client := testkit.StartGateway(t, initialConfig(t, app.URL+c.document), nil).Client(t)
+			for path := range strings.FieldsSeq(c.closed) {
+				client.Get(path).Want(http.StatusNotFound)
+			}
 			for path := range strings.FieldsSeq(c.paths) {
 				client.Get(path).Want(http.StatusOK)
 			}
