@@ -35,10 +35,10 @@ func (a api) send(cmd *cobra.Command, method, path string, body, result any, hea
 	return nil
 }
 
-// noteEarlier says that --limit has cut a list down to its newest entries. A script that has set the limit knows that.
+// noteEarlier says that --limit may have cut a list to its newest entries. A script that has set the limit knows that.
 func (a api) noteEarlier(cmd *cobra.Command, shown string) {
 	if a.out.format == "table" || !cmd.Flags().Changed("limit") {
-		fmt.Fprintf(cmd.ErrOrStderr(), "note: This shows only the last %s. For more, raise --limit or set --until.\n", shown)
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: There may be more than the last %s; raise --limit or set --until.\n", shown)
 	}
 }
 
@@ -107,21 +107,11 @@ func (v view[T]) show(cmd *cobra.Command, method, path string, body any, header 
 }
 
 func (v view[T]) print(cmd *cobra.Command, one T) error {
-	return v.out.print(cmd.OutOrStdout(), one, v.tableFor(cmd, []T{one}))
+	return v.out.print(cmd.OutOrStdout(), one, v.withNames(cmd, func(w io.Writer) { v.table(w, []T{one}) }))
 }
 
 func (v view[T]) printAll(cmd *cobra.Command, list []T) error {
-	return v.out.print(cmd.OutOrStdout(), list, v.tableFor(cmd, list))
-}
-
-// tableFor returns the table of a list. It has the names of tenants only on a terminal, because a script may read its
-// last column.
-func (v view[T]) tableFor(cmd *cobra.Command, list []T) func(io.Writer) {
-	table := func(w io.Writer) { v.table(w, list) }
-	if !isInteractive(cmd.OutOrStdout()) {
-		return table
-	}
-	return v.withNames(cmd.Context(), table)
+	return v.out.print(cmd.OutOrStdout(), list, v.withNames(cmd, func(w io.Writer) { v.table(w, list) }))
 }
 
 // list prints the objects of all pages of a list.

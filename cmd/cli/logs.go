@@ -124,9 +124,8 @@ func (l logCall) hidesChanges(q url.Values) bool {
 
 // printFindings prints the security log without operators' changes, and says how many there are.
 func (l logCall) printFindings(cmd *cobra.Command, q url.Values) error {
-	const leftOut = "note: This leaves out %s by operators; see --kind audit.\n"
 	if l.follow {
-		fmt.Fprintf(cmd.ErrOrStderr(), leftOut, "changes")
+		fmt.Fprintln(cmd.ErrOrStderr(), "note: To follow operators' changes, add --kind audit.")
 	}
 	findings := maps.Clone(q)
 	findings.Set("audit", "false")
@@ -139,7 +138,7 @@ func (l logCall) printFindings(cmd *cobra.Command, q url.Values) error {
 		return err
 	}
 	if changes := l.countChanges(cmd, q); changes != "" {
-		fmt.Fprintf(cmd.ErrOrStderr(), leftOut, changes)
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: This leaves out %s by operators; see --kind audit.\n", changes)
 	}
 	return nil
 }
@@ -185,7 +184,7 @@ func (l logCall) print(cmd *cobra.Command, q url.Values) error {
 	if len(page.Missing) > 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "no answer from %s: their lines are missing\n", strings.Join(page.Missing, ", "))
 	}
-	if l.file == "" && isInteractive(cmd.OutOrStdout()) {
+	if l.file == "" && showsNames(cmd) {
 		table.names = l.api.tenantNames(cmd.Context(), tenantsIn(page.Items)...)
 	}
 	table.hideEmptyColumns(page.Items)

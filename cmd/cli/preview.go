@@ -35,7 +35,7 @@ func (a api) preview(cmd *cobra.Command, print previewer, names ...string) {
 
 // addPreviewTop adds the flag for the length of a preview's lists.
 func addPreviewTop(cmd *cobra.Command) *int {
-	return cmd.Flags().Int("top", 20, "with --dry-run: how many of the affected callers to list")
+	return cmd.Flags().Int("top", 20, "with --dry-run: how many of the affected callers to list, from 1 to 10000")
 }
 
 // topParameter returns the value nearest to top that the API accepts.
@@ -95,12 +95,15 @@ func printHitCallers(w io.Writer, p *banapi.Preview, kind string, names map[stri
 	for _, caller := range p.Hit[kind] {
 		fmt.Fprintf(w, "  %s %s: %d successful\n", kind, nameWithID(names[caller.Value], caller.Value), caller.Good)
 	}
-	printRest(w, len(p.Hit[kind]), p.HitTotal[kind])
+	listed, total := len(p.Hit[kind]), p.HitTotal[kind]
 	switch {
 	case p.HitTotal == nil:
 		fmt.Fprintln(w, "This node's version lists only the five busiest callers, so there may be more.")
 	case slices.Contains(p.Cut, kind):
-		fmt.Fprintln(w, "The nodes have reported only their busiest callers. For the others, preview a narrower target.")
+		fmt.Fprintf(w, "There are at least %d, of which --top lists only the busiest. "+
+			"Search for others with sluice logs --since 15m --grep TEXT.\n", total)
+	default:
+		printRest(w, listed, total)
 	}
 }
 

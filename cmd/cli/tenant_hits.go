@@ -28,7 +28,7 @@ limit with by: subject has rejected. It adds up all nodes, and lists the most re
 		if err := a.get(cmd.Context(), path, &r); err != nil {
 			return err
 		}
-		table := a.withNames(cmd.Context(), func(w io.Writer) { printHits(w, &r, *name) })
+		table := a.withNames(cmd, func(w io.Writer) { printHits(w, &r, *name) })
 		return a.out.print(cmd.OutOrStdout(), r, table)
 	}
 	return cmd

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/spf13/cobra"
+
 	"sluice/node/admin/tenantapi"
 )
 
@@ -44,17 +46,24 @@ func plainName(name string) string {
 	return cut(name, maxNameWidth)
 }
 
-// nameWithID returns a tenant as sentences write it. Its name may be empty.
+// nameWithID returns a tenant as sentences write it. The id is first, since a name may look like another id.
 func nameWithID(name, id string) string {
 	if name == "" || name == id {
 		return id
 	}
-	return plainName(name) + " (" + id + ")"
+	return id + " (" + plainName(name) + ")"
 }
+
+// showsNames reports whether a command adds names to its tables. In a pipe it does not, because a script may read the
+// last column.
+func showsNames(cmd *cobra.Command) bool { return isInteractive(cmd.OutOrStdout()) }
 
 // withNames adds the names to a table that has a column TENANT, if any of its tenants has a name. They become the last
 // column, so that the others keep their places. Sentences below the table stay as they are.
-func (t *Target) withNames(ctx context.Context, table func(io.Writer)) func(io.Writer) {
+func (t *Target) withNames(cmd *cobra.Command, table func(io.Writer)) func(io.Writer) {
+	if !showsNames(cmd) {
+		return table
+	}
 	return func(w io.Writer) {
 		var text strings.Builder
 		table(&text)
@@ -62,7 +71,7 @@ func (t *Target) withNames(ctx context.Context, table func(io.Writer)) func(io.W
 		for line := range strings.Lines(text.String()) {
 			rows = append(rows, strings.Split(strings.TrimSuffix(line, "\n"), "\t"))
 		}
-		addNames(rows, func(ids []string) map[string]string { return t.tenantNames(ctx, ids...) })
+		addNames(rows, func(ids []string) map[string]string { return t.tenantNames(cmd.Context(), ids...) })
 		for _, cells := range rows {
 			fmt.Fprintln(w, strings.Join(cells, "\t"))
 		}
@@ -83,6 +92,7 @@ func addNames(rows [][]string, namesOf func(ids []string) map[string]string) {
 		}
 	}
 	names := namesOf(slices.Collect(maps.Values(idOfRow)))
+	delete(names, "-") // it stands for no tenant
 	if len(names) == 0 {
 		return
 	}

@@ -51,6 +51,7 @@ type topOptions struct {
 	window, every time.Duration
 	once, node    bool
 	healthChecks  bool // they count, as scripts expect
+	names         bool // of tenants are shown
 }
 
 func newTop() *cobra.Command {
@@ -72,6 +73,7 @@ s the order, and the space bar pauses the display. Otherwise, and with --once, i
 			return Usagef("--window must be from 1s to 24h, and --every at least 100ms")
 		}
 		o.healthChecks = out.format != "table"
+		o.names = showsNames(cmd)
 		v, err := fetchTop(cmd.Context(), target, &o)
 		if err != nil {
 			return err
@@ -223,11 +225,13 @@ func fetchTop(ctx context.Context, target *Target, o *topOptions) (*topView, err
 	if err != nil {
 		return nil, err
 	}
-	var tenants []string
-	for _, t := range v.Tenants {
-		tenants = append(tenants, t.Name)
+	if o.names {
+		var tenants []string
+		for _, t := range v.Tenants {
+			tenants = append(tenants, t.Name)
+		}
+		v.names = target.tenantNames(ctx, tenants...)
 	}
-	v.names = target.tenantNames(ctx, tenants...)
 	var past liveapi.TrafficHistory
 	q.Set("window", v.curveTime.String())
 	q.Del("top")

@@ -75,7 +75,7 @@ standard error; in JSON and YAML it is under notes.`
 		case "invoice":
 			err = report.WriteInvoice(cmd.OutOrStdout(), *decimalComma)
 		default:
-			table := target.withNames(cmd.Context(), func(w io.Writer) { printReport(w, report) })
+			table := target.withNames(cmd, func(w io.Writer) { printReport(w, report) })
 			err = out.print(cmd.OutOrStdout(), report, table)
 		}
 		if out.format != "json" && out.format != "yaml" {

@@ -202,19 +202,19 @@ func TestABanIsPreviewed(t *testing.T) {
 
 func TestABansPreviewSaysWhatItLeavesOut(t *testing.T) {
 	var log strings.Builder
-	for i := range 606 {
+	for i := range 1418 {
 		tenant := fmt.Sprintf(`,"origin":"upstream","tenant":"org_%d"`, i/2)
 		log.WriteString(accessLine(time.Minute, fmt.Sprintf("10.0.%d.%d", i/256, i%256), 200, tenant))
 	}
 	s, _ := newServer(t, new(bool))
 	s.logNodes = func() []logapi.Node { return []logapi.Node{memoryNode{name: "gw-1", text: log.String()}.node()} }
-	for query, listed := range map[string]int{"": 5, "&top=1000": 303} {
+	for query, listed := range map[string]int{"": 5, "&top=1000": 709} {
 		got := get[banapi.Preview](t, s, "/api/v1/bans:preview?target=10.0.0.0/16"+query)
-		if len(got.Hit["tenant"]) != listed || got.HitTotal["tenant"] != 303 {
-			t.Errorf("%q lists %d tenants of %v, want %d of 303", query, len(got.Hit["tenant"]), got.HitTotal, listed)
+		if len(got.Hit["tenant"]) != listed || got.HitTotal["tenant"] != 709 {
+			t.Errorf("%q lists %d tenants of %v, want %d of 709", query, len(got.Hit["tenant"]), got.HitTotal, listed)
 		}
 		if !slices.Equal(got.Cut, []string{"address"}) {
-			t.Errorf("%q: the node has cut %q, want only its 606 addresses", query, got.Cut)
+			t.Errorf("%q: the node has cut %q, want only its 1,418 addresses", query, got.Cut)
 		}
 	}
 }

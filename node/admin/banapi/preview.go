@@ -40,6 +40,9 @@ const (
 	previewSpan = 15 * time.Minute
 	previewTop  = 5
 	maxPreview  = 24 * time.Hour
+
+	// previewValues lets a node report up to 1,000 callers of each of the four kinds, which fit into a cluster message.
+	previewValues = 500
 )
 
 // Preview is the effect that a ban would have had.
@@ -74,7 +77,7 @@ func (g *Group) previewBan(c *api.Call) error {
 	}
 	now := time.Now()
 	by := []string{"tenant", "subject", "key", "address"}
-	q := logapi.CountQuery{By: by, Order: "good", StepMS: logapi.StepFor(window).Milliseconds()}
+	q := logapi.CountQuery{By: by, Order: "good", Values: previewValues, StepMS: logapi.StepFor(window).Milliseconds()}
 	conditions := url.Values{}
 	for _, part := range t.Parts() {
 		conditions.Set(part.Kind.String(), part.Value) // each kind of target is also a log search parameter

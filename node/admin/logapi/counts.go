@@ -70,6 +70,7 @@ type CountQuery struct {
 	By     []string `json:"by,omitempty"`    // of dimensionNames
 	Order  string   `json:"order,omitempty"` // the count by which values are ranked: see OutcomeCounts.of
 	StepMS int64    `json:"step_ms"`
+	Values int      `json:"values,omitempty"` // replaces SliceValues, for a query with few dimensions
 }
 
 // Counts is the result of a node for its part of a search.
@@ -127,6 +128,7 @@ const SliceValues = 200
 // counter counts lines.
 type counter struct {
 	order     string
+	values    int // see SliceValues
 	result    Counts
 	step      int64 // milliseconds
 	geoIP     GeoIP
@@ -139,6 +141,7 @@ type addressLocation struct{ network, country, asn []byte }
 func newCounter(q *CountQuery, geoIP GeoIP) *counter {
 	c := &counter{
 		order: q.Order, step: max(q.StepMS, 1), geoIP: geoIP, result: newLogCounts(), addresses: map[string]addressLocation{},
+		values: max(q.Values, SliceValues),
 	}
 	for _, name := range q.By {
 		if slices.Contains(dimensionNames, name) { // otherwise it is one of a later version
@@ -218,22 +221,24 @@ func (c *counter) address(text []byte) addressLocation {
 // counts returns the result.
 func (c *counter) counts() *Counts {
 	for name, values := range c.result.By {
-		c.result.By[name] = largest(values, c.order)
+		c.result.By[name] = largest(values, c.order, c.values)
 		c.result.Cut[name] = len(c.result.By[name]) < len(values)
 	}
 	return &c.result
 }
 
 // largest returns the values with the most requests, and those with the most of the outcome that order names.
-func largest(values counts[string], order string) counts[string] {
-	if len(values) <= 2*SliceValues {
+func largest(values counts[string], order string, top int) counts[string] {
+	if len(values) <= 2*top {
 		return values
 	}
 	out := counts[string]{}
 	names := slices.Collect(maps.Keys(values))
 	for _, by := range []string{orderRequests, order} {
-		slices.SortFunc(names, func(a, b string) int { return cmp.Compare(values[b].of(by), values[a].of(by)) })
-		for _, v := range names[:SliceValues] {
+		slices.SortFunc(names, func(a, b string) int {
+			return cmp.Or(cmp.Compare(values[b].of(by), values[a].of(by)), strings.Compare(a, b))
+		})
+		for _, v := range names[:top] {
 			out[v] = values[v]
 		}
 	}

@@ -88,7 +88,7 @@ func (f *lineFilter) matches(line []byte) bool {
 	switch {
 	case f.noChecks && telemetry.IsHealthCheck(string(l.origin), string(l.path)):
 		return false
-	case f.noAudit && bytes.Contains(line, []byte(`"kind":"audit"`)): // quotes in a client's text are escaped
+	case f.noAudit && isOperatorsChange(line):
 		return false
 	case f.kind != "" && !isOf(&l, f.kind):
 		return false
@@ -112,6 +112,16 @@ func (f *lineFilter) matches(line []byte) bool {
 		}
 	}
 	return true
+}
+
+// isOperatorsChange reports whether a line of the security log is an audit line, or the start or the end of an
+// operator's ban. A client cannot forge these members, because quotes in its texts are escaped.
+func isOperatorsChange(line []byte) bool {
+	has := func(member string) bool { return bytes.Contains(line, []byte(member)) }
+	if has(`"kind":"ban_made"`) || has(`"kind":"ban_over"`) {
+		return has(`"by":"`) && !has(`"by":"detector"`)
+	}
+	return has(`"kind":"audit"`)
 }
 
 // Outcomes classify the requests in the access log. "auth" and all outcomes after it are rejections.

@@ -82,21 +82,26 @@ func TestListsHaveNamesAndSayWhatTheyLeaveOut(t *testing.T) {
 	c.says(g, "tenant set org_7 --name Globex")
 	c.says(g, "tenant set org_7 --notes late")
 
-	c.says(g, banDryRun, "Globex (org_7): 4", "firm-0 (org_0): 3", "and 100 more; --top 120")
+	c.says(g, banDryRun, "org_7 (Globex): 4", "org_0 (firm-0): 3", "and 100 more; --top 120")
 	c.omits(g, banDryRun+" --top 120", "more")
-	c.says(g, "usage --by tenant", "TENANT NAME\n", "  Globex\n", "  firm-119\n")
-	c.says(g, "tier set standard --requests 1 --dry-run --top 110", "Globex (org_7)", "and 10 more; --top 120")
-	c.says(g, "top --once --window 10m", "  Globex\n", "and 100 more")
-	c.says(g, "tenant hits", "  Globex\n")
+	c.says(g, "usage --by tenant", "org_119")
+	c.says(g, "tier set standard --requests 1 --dry-run --top 110", "org_7 (Globex)", "and 10 more; --top 120")
+	c.says(g, "top --once --window 10m", "and 100 more")
 	c.says(g, "explain order-4711", "tenant org_7", "  Globex\n")
 	c.says(g, "tenant list", "--all also lists 119 tenants")
-	c.says(g, "logs", "only the last 100 lines")
-	c.omits(g, "logs --limit 1000", "only the last")
-	c.says(g, "config audit --limit 2", "only the last 2 changes")
+	c.says(g, "logs", "more than the last 100 lines")
+	c.omits(g, "logs --limit 1000", "more than the last")
+	c.says(g, "config audit --limit 2", "more than the last 2 changes")
 	c.says(g, "logs capture create slow --tenant Globex --for 1h --reason r -o json", `"tenant": "org_7"`)
+	c.says(g, "logs capture create new --tenant firm-1 --create --for 1h --reason r -o json", `"tenant": "firm-1"`)
 
-	for _, forScripts := range []string{"usage --by tenant -o csv", "usage --by tenant -o json", "logs capture list"} {
-		c.omits(g, forScripts, "Globex")
+	for _, line := range []string{"usage --by tenant", "top --once --window 10m", "tenant hits", "logs capture list", "logs"} {
+		c.omits(g, line, "Globex")
+		args := append([]string{testkit.Sluice(t)}, strings.Fields(line)...)
+		testkit.Await(t, "sluice "+line+" shows the name on a terminal", func() bool {
+			out, err := cli.InTerminal(t, append(args, "-c", g.Config)...).Output()
+			return err == nil && strings.Contains(string(out), "Globex")
+		})
 	}
 }
 
@@ -124,7 +129,7 @@ func TestChangesHideNoFindingsBesideTheLastRelease(t *testing.T) {
 	client.Get("/x?q=1%27%20OR%201=1--", c.bearer("acme", "")).Want(403)
 	c.says(current, "logs security", " waf ")
 	for i := range 6 {
-		c.says(c.nodes[i%2], fmt.Sprintf("tenant bypass create --tenant org_%d --for 1h --reason drill", i))
+		c.says(c.nodes[i%2], fmt.Sprintf("ban create 192.0.2.%d --for 1h --reason drill", i))
 	}
 
 	c.says(current, "logs security --limit 2", " waf ", "leaves out 6 changes")

@@ -152,7 +152,7 @@ func TestUICallsATenantByItsName(t *testing.T) {
 	u.command(t, "ban create tenant=org_a --for 1h --reason abuse")
 	p := u.open(t, "/ui/")
 	for _, path := range []string{
-		"/ui/requests/" + request, "/ui/security?tab=bans", "/ui/security?tab=events", "/ui/audit",
+		"/ui/requests/" + request, "/ui/security?tab=bans", "/ui/security?tab=events&event=ban_made", "/ui/audit",
 		"/ui/security?tenant=org_a", "/ui/security?tab=rules&rule=942100&tenant=org_a",
 	} {
 		p.Go(path)
@@ -196,10 +196,11 @@ func TestUIKeepsOperatorsChangesApart(t *testing.T) {
 		"bootstrap tried to change tenant shop-a, which failed with 422.")
 	p.Accessible()
 	browser.Picture(t, p, "operators-changes")
+	u.getAs(t, "a", "/orders").Want(403)
 	p.Go("/ui/security?tab=events")
-	p.Sees("Ban created", "Operators' changes are left out.")
+	p.Sees("shop-a", "Operators' changes are left out.")
 	if rows := browser.Eval[int](p, `document.querySelectorAll("main tbody tr").length`); rows != 1 {
-		t.Errorf("the events have %d rows, want only the ban:\n%s", rows, p.Text())
+		t.Errorf("the events have %d rows, want only the banned request:\n%s", rows, p.Text())
 	}
 
 	// A page marks changes once, and a tenant's page marks none of another tenant.

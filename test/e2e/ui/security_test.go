@@ -63,7 +63,7 @@ func TestUISecurity(t *testing.T) {
 	p.Click("Save")
 	p.Sees("scanners", "Deny", "ticket 7")
 	p.Accessible()
-	visit(p, "/ui/security?tab=events")
+	visit(p, "/ui/security?tab=events&event=ban_made")
 	p.Sees("Ban created", "203.0.113.0/24")
 	p.Accessible()
 }

@@ -9,11 +9,9 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
 	"sluice/test/internal/releases"
 )
-
-// inTerminal is a Python program that runs its arguments in a terminal, and types its standard input there.
-const inTerminal = "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))"
 
 func TestANewIDThatLooksLikeAMistakeWarnsAScriptAndAsksAPerson(t *testing.T) {
 	t.Parallel()
@@ -45,8 +43,7 @@ func TestANewIDThatLooksLikeAMistakeWarnsAScriptAndAsksAPerson(t *testing.T) {
 	} {
 		cmd := exec.Command(s.binary, append(strings.Fields(c.line), "-c", s.Config)...)
 		if c.answer != "" {
-			python := testkit.Python(t)
-			cmd = exec.Command(python, append([]string{"-c", inTerminal}, cmd.Args...)...)
+			cmd = cli.InTerminal(t, cmd.Args...)
 			cmd.Stdin = strings.NewReader(c.answer + "\n")
 		}
 		out, err := cmd.CombinedOutput()

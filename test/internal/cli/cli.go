@@ -29,6 +29,12 @@ func Run(t *testing.T, args ...string) (stdout, stderr string, code int) {
 	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
 }
 
+// InTerminal returns a command that runs a program with its arguments in a terminal, and types its input there.
+func InTerminal(t *testing.T, args ...string) *exec.Cmd {
+	const script = "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))"
+	return exec.Command(testkit.Python(t), append([]string{"-c", script}, args...)...)
+}
+
 // Says waits until a command ends with a code and prints all texts.
 func Says(t *testing.T, code int, texts []string, args ...string) {
 	t.Helper()
