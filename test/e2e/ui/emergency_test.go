@@ -142,7 +142,7 @@ func (e *emergency) switchTheFirewall(t *testing.T) {
 	visit(e.Page, "/ui/security?tab=rules")
 	e.setMode(off, markup)
 	e.Sees("Changes from block to off", "Stays block, because another setting takes precedence: login",
-		"Tenants with their own mode keep it: lab", "Firewall rules do not expire.")
+		"Tenants with their own mode keep it: lab", "Security rules do not expire.")
 	e.Accessible()
 	browser.Picture(t, e.Page, "firewall-mode")
 	e.Click("Apply")
