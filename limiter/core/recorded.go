@@ -83,7 +83,8 @@ func (g *Table) shrinkStandIn(now Stamp, l Limit, maxRuns int) {
 		return
 	}
 	// A stamp moves forward with each message, so a use that seems less than a second older may be a later one.
-	before := old.at - l.recent()/60
+	second := l.recent() / 60 // in a cluster, Limit.Recent is a minute
+	before := old.at - second
 	arrived := g.Log.usedBefore(before)
 	if g.lost != nil {
 		arrived -= g.lost.usedBefore(before)

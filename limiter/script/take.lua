@@ -208,7 +208,8 @@ local function serve(bucket, term, me, arg)
     -- A row with a reply was presented by 0.7.0 or earlier, which does not store the stamp of its uses.
     if not rows[recorded] or rows[recorded][7] ~= '' then return end
     local was, s = standIn(), standIn()
-    s.uses = math.max(0, was.spent - usedBefore(log, was.at - math.floor(recent / 60)))
+    local second = math.floor(1000000 / unit)
+    s.uses = math.max(0, was.spent - usedBefore(log, was.at - second))
     if was.spent > 0 and s.uses < was.uses then replaceStandIn(was, s) end
   end
 
