@@ -136,11 +136,12 @@ func (t *socketTransport) StopReading() {
 }
 
 func (t *socketTransport) readPacket(buf []byte) error {
-	n, from, err := t.sockets.UDP.ReadFrom(buf)
+	n, sender, err := readDatagram(t.sockets.UDP, buf)
 	if err != nil || n == 0 {
 		return err
 	}
 	t.bytesIn.Add(uint64(n))
+	from := net.UDPAddrFromAddrPort(sender)
 	select {
 	// The library keeps the slice and decrypts in place.
 	case t.packets <- &memberlist.Packet{Buf: slices.Clone(buf[:n]), From: from, Timestamp: time.Now()}:
@@ -211,7 +212,7 @@ func (t *socketTransport) WriteToAddress(b []byte, a memberlist.Address) (time.T
 	if err != nil {
 		return time.Time{}, err
 	}
-	_, err = t.sockets.UDP.WriteToUDPAddrPort(b, to)
+	err = writeDatagram(t.sockets.UDP, b, to)
 	if err == nil {
 		t.bytesOut.Add(uint64(len(b)))
 	}

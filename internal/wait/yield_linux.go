@@ -1,6 +1,16 @@
 package wait
 
-import "syscall"
+import (
+	"runtime"
+	"syscall"
+)
 
-// yieldCPU lets other threads run on this CPU. Go's scheduler is told, so that it can move the waiting goroutines.
-func yieldCPU() { _, _, _ = syscall.Syscall(syscall.SYS_SCHED_YIELD, 0, 0, 0) } // never fails
+// yieldCPU lets other threads run on this CPU. Go's scheduler is not told, because its monitor thread would then poll
+// every 20 µs for a while. The exception is a process with one processor, whose goroutines could not run elsewhere.
+func yieldCPU() {
+	call := syscall.RawSyscall
+	if runtime.GOMAXPROCS(0) == 1 {
+		call = syscall.Syscall
+	}
+	_, _, _ = call(syscall.SYS_SCHED_YIELD, 0, 0, 0) // never fails
+}
