@@ -127,6 +127,19 @@ func TestGuessesDoNotWaitInTheBacklog(t *testing.T) {
 	}
 }
 
+func TestDetectedAttacksDoNotWaitInTheBacklogIfTheyLeadToABan(t *testing.T) {
+	enforcing := strings.Replace(detecting, "mode: detect", "mode: detect, detector: {mode: enforce}", 1)
+	g := newFixture(t, http.HandlerFunc(echo), enforcing+openRoute)
+	g.backlog.setTimer(time.NewTimer(time.Hour)) // it takes requests, and nobody reports them
+	g.get("/items" + attackInQuery)
+	g.do("POST", "/items", strings.NewReader(attackInQuery[1:]), "Content-Type: application/x-www-form-urlencoded")
+	g.get("/items")
+	g.awaitVerdicts()
+	if waited := g.backlog.added.Load(); waited != 1 {
+		t.Errorf("%d requests have waited, want only the harmless one", waited)
+	}
+}
+
 func TestRequestsThatHoldMuchMemoryDoNotWaitInTheBacklog(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(echo), detecting+openRoute)
 	g.backlog.setTimer(time.NewTimer(time.Hour)) // it takes requests, and nobody reports them

@@ -89,7 +89,8 @@ func (g *Gateway) finish(req *request) {
 	if d := g.deps.Detector; d != nil {
 		req.observation = req.bans.Observation(&req.listener.proxies, req.decision)
 		ban.AddVerdict(&req.observation, rec)
-		mayBan = req.observation.Signals != 0 && d.Enforces()
+		maySignal := req.observation.Signals != 0 || (req.pendingVerdict != nil && req.verdictMayBan)
+		mayBan = maySignal && d.Enforces()
 	}
 	req.endCapture()
 	if who.Tenant != "" && g.deps.LastSeen != nil {

@@ -55,6 +55,7 @@ type request struct {
 	permit         memory.Permit
 	payment        quota.Payment
 	captureDecided bool
+	verdictMayBan  bool // the detector would ban for attacks that the firewall finds
 	captureMemory  memory.Reservation
 	inspection     firewall.Inspection     // nil: the firewall has done its work
 	pendingVerdict firewall.PendingVerdict // nil: the record is complete when the request ends

@@ -17,7 +17,9 @@ func (req *request) inspect() *reject.Rejection {
 	if svc := req.service(); svc != nil && svc.openAPI != nil {
 		r.Formats = svc.openAPI.Formats(req.rewrite.Method(), req.rewrite.Path())
 	}
-	needsVerdict := req.capture() != nil || req.head.Field(explainHeader) != nil
+	d := req.gateway.deps.Detector
+	req.verdictMayBan = p.CountsAttacks() && d != nil && d.Enforces()
+	needsVerdict := req.verdictMayBan || req.capture() != nil || req.head.Field(explainHeader) != nil
 	r.MayPostpone = !needsVerdict && req.isSmall() && req.gateway.backlog.hasRoom()
 	var err error
 	spent := req.spentQuota()

@@ -62,7 +62,7 @@ func (f *Firewall) recordFindings(x Exchange, p *RequestPolicy, v *crs.Verdict, 
 		f.rejected.add(&ev, v)
 	}
 	rec := f.accessRecord(action, v)
-	rec.Attack = p.modeGiven && !p.bansNobody && v.Refused && isAttack(v.Findings)
+	rec.Attack = p.CountsAttacks() && v.Refused && isAttack(v.Findings)
 	x.AccessRecord().WAF = rec
 	if !p.isSecurityEvent(v) {
 		return

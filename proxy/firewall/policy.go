@@ -33,6 +33,9 @@ type RequestPolicy struct {
 	backgroundGate     *crs.Gate       // replaces the gate of settings where detect mode may wait
 }
 
+// CountsAttacks reports whether the attacks that the policy finds count for the detector.
+func (p *RequestPolicy) CountsAttacks() bool { return p.modeGiven && !p.bansNobody }
+
 // exceededBody is the [crs.Verdict.Exceeded] of a body above the limit.
 const exceededBody = "body"
 
