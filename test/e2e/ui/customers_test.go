@@ -19,6 +19,10 @@ func startShop(t *testing.T) *ui {
 	t.Helper()
 	return startUIWith(t, strings.NewReplacer(
 		"requests: 1000,", "requests: 5,",
+		"tiers:\n", `tiers:
+  monthly: {limits: [{requests: 100, per: 1h}, {name: monthly, requests: 1, per: month}]}
+  prepaid: {limits: [{requests: 5, per: 1h}, {name: paid, requests: 0, per: month, routes: [export]}]}
+`,
 		"routes:\n", `routes:
   - {path: /orders/*, service: items, strip: /orders}
   - {path: /export/*, name: export, service: items, strip: /export, limit: {requests: 2, per: 1h}}
@@ -54,6 +58,10 @@ func TestUIBooksOnTheLimitThatIsUsedUp(t *testing.T) {
 			visit(p, "/ui/tenants/org_"+x)
 			p.Sees("shop-"+x, "100%")
 			p.Click(dialog)
+			if dialog == "Add credit" && path == "/export" {
+				wantNoLimitChosen(t, p) // a customer rarely buys credit for one route
+				p.Choose("Limit", "export: 2 per hour (used up)")
+			}
 			if dialog != "Reset usage" {
 				p.Fill("Amount (requests)", "1")
 			}
@@ -70,16 +78,22 @@ func TestUIBooksOnTheLimitThatIsUsedUp(t *testing.T) {
 	for _, path := range []string{"/export", "/export", "/orders", "/orders", "/orders"} {
 		u.getAs(t, "both", path).Want(200)
 	}
-	for _, x := range []string{"none", "both"} {
+	u.command(t, "tenant set org_prepaid --tier prepaid")
+	for _, x := range []string{"none", "both", "prepaid"} {
 		visit(p, "/ui/tenants/org_"+x)
 		for _, dialog := range dialogs {
 			p.Click(dialog)
-			p.Has("Limit")
-			if !browser.Eval[bool](p, `document.querySelector("dialog [name=limit]").validity.valueMissing`) {
-				t.Errorf("with %s used up, %q does not ask for the limit", x, dialog)
-			}
+			wantNoLimitChosen(t, p)
 			p.Click("Cancel")
 		}
+	}
+}
+
+func wantNoLimitChosen(t *testing.T, p *browser.Page) {
+	t.Helper()
+	p.Has("Limit")
+	if !browser.Eval[bool](p, `document.querySelector("dialog [name=limit]").validity.valueMissing`) {
+		t.Errorf("the dialog does not ask for the limit:\n%s", p.Text())
 	}
 }
 
@@ -88,6 +102,15 @@ func TestUIHasOneMainActionForATenantsState(t *testing.T) {
 	u := startShop(t)
 	u.getAs(t, "a", "/orders").Want(200)
 	p := u.open(t, "/ui/")
+	wantMain := func(x, state, action string) {
+		t.Helper()
+		p.Go("/ui/tenants/org_" + x)
+		p.Sees(state)
+		testkit.Await(t, action+" is the only main action with "+state, func() bool {
+			got := browser.Eval[[]string](p, `[...document.querySelectorAll("main button.main")].map(b => b.innerText)`)
+			return slices.Equal(got, []string{action})
+		})
+	}
 	for _, step := range []struct{ command, state, action string }{
 		{"tenant set org_a --requests 9 --per 1h", "active", "Change limits"},
 		{"tenant set org_a --requests 1 --per 1h", "quota used up", "Raise temporarily"},
@@ -95,13 +118,17 @@ func TestUIHasOneMainActionForATenantsState(t *testing.T) {
 		{"tenant suspend org_a --reason unpaid", "suspended", "Resume"},
 	} {
 		u.command(t, step.command)
-		p.Go("/ui/tenants/org_a")
-		p.Sees(step.state)
-		got := browser.Eval[[]string](p, `[...document.querySelectorAll("main button.main")].map(b => b.innerText)`)
-		if !slices.Equal(got, []string{step.action}) {
-			t.Errorf("%s: the main actions are %q, want %q", step.state, got, step.action)
-		}
+		wantMain("a", step.state, step.action)
 	}
+	wantMain("unknown", "never seen", "Change limits")
+
+	u.command(t, "tenant set org_monthly --tier monthly")
+	u.getAs(t, "monthly", "/orders").Want(200)
+	wantMain("monthly", "quota used up", "Raise temporarily")
+
+	u.command(t, "tenant set org_prepaid --tier prepaid")
+	u.getAs(t, "prepaid", "/export").Want(429)
+	wantMain("prepaid", "rejected by the limit paid", "Add credit")
 }
 
 func TestUISaysThatAListIsCut(t *testing.T) {
@@ -192,9 +219,14 @@ func TestUIKeepsOperatorsChangesApart(t *testing.T) {
 
 	p := u.open(t, "/ui/security?tab=events")
 	p.Click("View changes")
-	p.Sees("bootstrap changed tenant shop-a.", "Tier premium", "bootstrap created ban tenant=org_a (shop-a).",
+	p.Sees("bootstrap changed tenant shop-a.", "Settings afterwards", "bootstrap created ban tenant=org_a (shop-a).",
 		"bootstrap tried to change tenant shop-a, which failed with 422.")
 	p.Accessible()
+	if strings.Contains(p.Text(), "Tier premium") {
+		t.Errorf("the settings after a change look like the change itself:\n%s", p.Text())
+	}
+	browser.Eval[any](p, `document.querySelectorAll("main summary").forEach(s => s.click()); 0`)
+	p.Sees("Tier premium")
 	browser.Picture(t, p, "operators-changes")
 	u.getAs(t, "a", "/orders").Want(403)
 	p.Go("/ui/security?tab=events")

@@ -13,7 +13,6 @@ const bookkeeping = new Set(["revision", "updated_at", "updated_by", "created_at
 /** The labels of members in the forms, where they are not the name with a capital letter. */
 const labels: Record<string, string> = {
   billing_id: "Billing ID",
-  changed: "Changed sections",
   concurrent: "Concurrent requests",
   condition: "Fires when",
   endpoint: "Upstream",

@@ -7,6 +7,7 @@ const nouns: Record<string, string> = {
   allowance: "ban exception",
   "alert-test": "test notification",
   "notice-test": "test notice",
+  claims: "token data",
   config: "reload by API",
   configuration: "configuration file",
   generation: "previous process",

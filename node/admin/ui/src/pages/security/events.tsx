@@ -1,7 +1,7 @@
 import { useHref, useQuery, useRange } from "../../address";
 import { api, ok } from "../../api/client";
 import { Badge, Choice, Empty, Filters, Find, Table, Time, type Column, type State } from "../../kit";
-import { TenantName } from "../tenants/name";
+import { TenantNameAndId } from "../tenants/name";
 import { OperatorChange, operatorChangeText } from "./operator-change";
 import { Target } from "./target";
 
@@ -76,6 +76,11 @@ export function Events() {
           Operators' changes are left out. <a href={href("/security", undefined, { tab: "events", event: "audit" })}>View changes</a>
         </p>
       )}
+      {event === "audit" && (
+        <p class="rest">
+          “Contains” finds a tenant by its ID, not its name. <a href={href("/audit")}>The audit log</a> shows which settings changed.
+        </p>
+      )}
       <Table<Event> key={event} name="events" deps={[event, address, tenant, q, range.since, range.until]} every={10_000} prefix="e."
         id={(e) => `${e.time} ${e.request_id ?? ""} ${e.kind} ${e.target ?? ""} ${e.client_ip ?? ""}`}
         load={async ({ limit, after }, signal) => {
@@ -96,7 +101,7 @@ export function Events() {
           time,
           { title: "Event", cell: (e) => <Badge state={state(e)}>{eventWords[e.kind] ?? e.kind}</Badge>, text: (e) => e.kind },
           { title: "Caller", cell: (e) => e.client_ip ? <a class="address" href={href("/security", undefined, { address: e.client_ip })}>{e.client_ip}</a> : <Target of={e.target ?? ""} />, text: (e) => e.client_ip ?? e.target },
-          { title: "Tenant", cell: (e) => e.tenant && <TenantName id={e.tenant} />, text: (e) => e.tenant, minor: true },
+          { title: "Tenant", cell: (e) => e.tenant && <TenantNameAndId id={e.tenant} />, text: (e) => e.tenant, minor: true },
           { title: "Details", cell: (e) => <span class="event-details">{details(e)}</span>, text: (e) => e.reason },
           { title: "Request", cell: (e) => e.request_id && <a href={href("/requests", e.request_id)}>{e.method} {e.path}</a>, text: (e) => e.request_id, minor: true },
         ]} />

@@ -32,15 +32,15 @@ function settingsOf(details = ""): Schema<"AuditEntry">["after"] {
   }
 }
 
-/** An operator's change as a sentence, with the resulting settings below it. */
+/** An operator's change as a sentence. The line has the settings afterwards, and not the difference. */
 export function OperatorChange({ of: line }: { of: Line }) {
   const { kind, id, after, did, end } = read(line);
   return (
-    <>
+    <div class="operator-change">
       <Person name={line.by ?? ""} /> {did}{id && " "}<Subject of={{ kind, id }} />{end}
       {line.reason && <> Reason: “<bdi>{line.reason}</bdi>”</>}
-      <Changes of={{ after }} />
-    </>
+      {after && <details><summary><small>Settings afterwards</small></summary><Changes of={{ after }} /></details>}
+    </div>
   );
 }
 

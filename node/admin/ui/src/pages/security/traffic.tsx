@@ -6,7 +6,7 @@ import { may } from "../../session";
 import { BanDialog, ExceptionDialog } from "./ban";
 import { InForce } from "./bans";
 import { CountsChart } from "../requests/over";
-import { TenantName } from "../tenants/name";
+import { TenantNameAndId } from "../tenants/name";
 import { useRuleWords } from "./rulewords";
 import { banTargets, count, dimensions, dimensionsOf, exceptionTargets, filters, filtersOf, type Kind, isHarmless, kindOf, kinds, kindWords, mostlyBad, shareOf, standsOut, type Tally } from "./words";
 
@@ -134,7 +134,7 @@ function Filtered() {
 
 /** A value of a dimension or a filter. */
 function Value({ of, text }: { of: string; text: string }) {
-  return of === "tenant" ? <TenantName id={text} /> : <>{text}</>;
+  return of === "tenant" ? <TenantNameAndId id={text} /> : <>{text}</>;
 }
 
 function Nothing({ filtered }: { filtered: boolean }) {

@@ -22,3 +22,15 @@ export function routeOf(policy: string): string {
 export function titleOf(policy: string): string {
   return policy === "tenant" ? "all routes" : routeOf(policy) || policy;
 }
+
+/** The fullest of the limits that count every request of a tenant. If all of them are 0, it is the first. */
+export function fullestQuota(items: readonly Usage[]): Usage | undefined {
+  const quotas = items.filter((u) => !u.reserve && !u.routes && !/^(route|key):/.test(u.policy) && u.limit > 0);
+  return quotas.toSorted((a, b) => b.used / b.limit - a.used / a.limit)[0] ?? items[0];
+}
+
+/** Whether a limit is 0, and neither credits nor overage are left to pay in its place. */
+export function lacksCredit(items: readonly Usage[], policy: string): boolean {
+  const isPrepaid = items.some((u) => u.policy === policy && u.limit === 0);
+  return isPrepaid && !items.some((u) => u.of === policy && u.remaining > 0);
+}

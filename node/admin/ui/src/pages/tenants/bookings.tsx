@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 import { api, ok } from "../../api/client";
 import { Dialog, Field, Form } from "../../kit";
 import { amountIn, windowWords } from "../tiers/limit";
-import { amount, titleOf, type Usage } from "./amounts";
+import { amount, routeOf, titleOf, type Usage } from "./amounts";
 
 interface BookingProps {
   id: string;
@@ -13,12 +13,13 @@ interface BookingProps {
   onDone: () => void;
 }
 
-const isUsedUp = (u: Usage) => u.used >= u.limit;
+const isUsedUp = (u: Usage) => u.used > 0 && u.used >= u.limit; // a prepaid limit of 0 has nothing to use up
 
 /** The only limit, or the only one that is used up. Any other guess could book on a limit that the tenant never meets. */
-function obviousLimit(limits: readonly Usage[]): string {
+function obviousLimit(limits: readonly Usage[], isCredit: boolean): string {
   const [first, second] = limits.length === 1 ? limits : limits.filter(isUsedUp);
-  return first && !second ? first.policy : "";
+  if (!first || second) return "";
+  return isCredit && routeOf(first.policy) ? "" : first.policy; // a customer rarely buys credit for one route
 }
 
 function optionOf(u: Usage): [string, string] {
@@ -27,9 +28,9 @@ function optionOf(u: Usage): [string, string] {
 }
 
 /** The choice of a limit. With amountHelp, a field for an amount in the limit's unit follows. */
-function BookingFields({ items, amountHelp }: { items: readonly Usage[]; amountHelp?: string }) {
+function BookingFields({ items, amountHelp, isCredit = false }: { items: readonly Usage[]; amountHelp?: string; isCredit?: boolean }) {
   const limits = items.filter((u) => !u.reserve);
-  const [policy, setPolicy] = useState(obviousLimit(limits));
+  const [policy, setPolicy] = useState(obviousLimit(limits, isCredit));
   const chosen = limits.find((u) => u.policy === policy);
   const others = limits.filter((u) => u !== chosen && isUsedUp(u)).map((u) => titleOf(u.policy)).join(", ");
   return (
@@ -71,7 +72,7 @@ export function AddCredit({ id, name, items, onClose, onDone }: BookingProps) {
   return (
     <Dialog title={`Add credit for ${name}`} onClose={onClose}>
       <Form submit="Add" onSubmit={save} onCancel={onClose}>
-        <BookingFields items={items} amountHelp="Spent after the limit is reached. Credit does not renew, and is kept if the tier changes." />
+        <BookingFields items={items} isCredit amountHelp="Spent after the limit is reached. Credit does not renew, and is kept if the tier changes." />
         <Field label="Expires" name="for" value="365d" options={[["365d", "in a year"], ["90d", "in 90 days"], ["30d", "in 30 days"], ["7d", "in 7 days"]]} />
         <Field label="Order number" name="id" help="Optional. Prevents adding the same credit twice." />
         <Field label="Reason" name="reason" required placeholder="Bought on 3 November" />

@@ -3,7 +3,7 @@ import { api, ok, type Schema } from "../../api/client";
 import { Dialog, duration, exact, Field, Form, Loaded, percent, Time, useLoad, whole } from "../../kit";
 import { budgetOf, LimitFields, limitOf, windowSeconds, windowWords, type Limit } from "../tiers/limit";
 import { quotaOf, tierWords } from "../tiers/plan";
-import { useTenantName } from "./name";
+import { TenantNameAndId, useTenantName } from "./name";
 
 type Usage = Schema<"TenantUsage">["items"][number];
 
@@ -82,7 +82,7 @@ export function Suspend({ id, onClose, onDone }: ChangeProps) {
   return (
     <Dialog title={`Suspend ${name}`} onClose={onClose}>
       <Form submit="Suspend" look="danger" onSubmit={suspend} onCancel={onClose}>
-        <p>All requests from {name} will be rejected with 403 until you resume the tenant.</p>
+        <p>All requests from <TenantNameAndId id={id} /> will be rejected with 403 until you resume the tenant.</p>
         <Field label="Reason" name="reason" required autoFocus help="The tenant sees this reason in error responses." placeholder="Unpaid since November" />
       </Form>
     </Dialog>

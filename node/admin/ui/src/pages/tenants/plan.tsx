@@ -36,11 +36,13 @@ interface PlanProps {
   id: string;
   tenant: Tenant | undefined;
   usage: Load<Schema<"TenantUsage">>;
+  /** Adding credit is the main action of the page. */
+  creditIsMain: boolean;
   onDone: (text: string) => void;
 }
 
 /** A tenant's limits with their credits, overage and corrections. */
-export function Plan({ id, tenant, usage, onDone }: PlanProps) {
+export function Plan({ id, tenant, usage, creditIsMain, onDone }: PlanProps) {
   const [doing, setDoing] = useState<Doing>();
   const account = useLoad((signal) => ok(api.GET("/api/v1/tenants/{id}/ledger", { params: { path: { id }, query: { limit: 1000 } }, signal })), [id]);
   const items = usage.data?.items ?? [];
@@ -59,7 +61,7 @@ export function Plan({ id, tenant, usage, onDone }: PlanProps) {
         <h2>Limits</h2>
         {may("operator") && (
           <>
-            <button type="button" disabled={!usage.data} onClick={() => setDoing("credit")}>Add credit</button>
+            <button type="button" class={creditIsMain ? "main" : undefined} disabled={!usage.data} onClick={() => setDoing("credit")}>Add credit</button>
             <button type="button" disabled={!usage.data} onClick={() => setDoing("reset")}>Reset usage</button>
           </>
         )}

@@ -20,9 +20,10 @@ export function TenantState({ of }: { of: Facts }) {
 }
 
 /** What an operator most likely wants to do about a tenant in this state. */
-export function mainAction(t: Facts): "resume" | "bans" | "raise" | "limits" {
+export function mainAction(t: Facts, needsCredit: boolean): "resume" | "bans" | "credit" | "raise" | "limits" {
   if (t.suspended) return "resume";
   if (t.banned) return "bans";
+  if (needsCredit) return "credit";
   const limited = t.used >= t.limit || (t.refused > 0 && !t.raised_until);
   return limited ? "raise" : "limits";
 }

@@ -3,7 +3,7 @@ import { useRange } from "../../address";
 import type { Schema } from "../../api/client";
 import { exact, Meter, Time } from "../../kit";
 import { windowWords } from "../tiers/limit";
-import { amount } from "./amounts";
+import { amount, fullestQuota } from "./amounts";
 import type { Rejections } from "./raise";
 import { tierSourceWords } from "./tier";
 
@@ -16,14 +16,14 @@ interface SummaryProps {
 
 /** A tenant's tier and how it fares, above the tabs of its page. */
 export function Summary({ usage, listed, rejections }: SummaryProps) {
-  const quota = usage?.items[0];
+  const quota = fullestQuota(usage?.items ?? []);
   return (
     <dl class="tenant-summary">
-      <Fact title="Tier" value={quota?.tier}>
+      <Fact title="Tier" value={usage?.items[0]?.tier}>
         {usage && (usage.missing_tier ? `the default, because the tier ${usage.missing_tier} does not exist` : tierSourceWords(usage.tier_source, usage.token_tier))}
         {usage?.limits?.[0]?.source === "tenant" && ", custom quota"}
       </Fact>
-      <Fact title="Quota used" value={quota && <>{exact(quota.used)} <small>of {amount(quota.limit, quota)} / {windowWords(quota.per ?? quota.window)}</small></>}>
+      <Fact title="Quota used" value={quota && <>{amount(quota.used, quota)} <small>of {amount(quota.limit, quota)} / {windowWords(quota.per ?? quota.window)}</small></>}>
         {quota && <Meter value={quota.used} of={quota.limit} label="Quota used" />}
         {quota?.reset && quota.used >= quota.limit && <div>frees up <Time at={quota.reset} as="ago" /></div>}
       </Fact>

@@ -7,6 +7,7 @@ import { may } from "../../session";
 import { TenantDomains } from "../domains/of-tenant";
 import { TenantKeys } from "../keys/of-tenant";
 import { Latency } from "../routes/latency";
+import { fullestQuota, lacksCredit } from "./amounts";
 import { BanNotice, useBans } from "./bans";
 import { ChangeLimits, EditDetails, Suspend } from "./change";
 import { NotExported } from "./export";
@@ -14,7 +15,7 @@ import { Traffic } from "./history";
 import { Changes, Events, Requests } from "./lately";
 import { rememberName } from "./name";
 import { Plan } from "./plan";
-import { endRaise, enforcedLimits, fetchUsage, RaiseLimit, Raises, RejectionCauses, useRejections, type Cause } from "./raise";
+import { endRaise, enforcedLimits, fetchUsage, limitBehind, RaiseLimit, Raises, RejectionCauses, useRejections, type Cause } from "./raise";
 import { TenantSessions } from "./sessions";
 import { SideLimits } from "./side-limits";
 import { mainAction, TenantState } from "./state";
@@ -87,10 +88,13 @@ export function OneTenant({ id }: { id: string }) {
   const resume = () => ok(api.POST("/api/v1/tenants/{id}/resume", { params: { path: { id } } }));
   const tab = useTab();
   const { route } = useLocation();
+  const { items = [], limits = [] } = usage.data ?? {};
+  const fullest = fullestQuota(items);
+  const needsCredit = rejections.data?.items.some((r) => lacksCredit(items, limitBehind(r, limits)?.name ?? "")) ?? false;
   const state = listed && t && {
-    ...listed, ...(quota && { used: quota.used, limit: quota.limit }), suspended: t.suspended, banned: Boolean(bans.data?.targets.length),
+    ...listed, ...(fullest && { used: fullest.used, limit: fullest.limit }), suspended: t.suspended, banned: Boolean(bans.data?.targets.length),
   };
-  const main = state ? mainAction(state) : undefined;
+  const main = state ? mainAction(state, needsCredit) : listed === null && "limits";
   const look = (action: typeof main) => (action === main ? "main" : undefined); // a button keeps its place when the state changes
   return (
     <div class="tenants">
@@ -124,7 +128,7 @@ export function OneTenant({ id }: { id: string }) {
       {tab === "" && (
         <>
           {rejections.data && usage.data && <RejectionCauses tenant={id} rejections={rejections.data} applied={enforcedLimits(usage.data)} onRaise={raise} />}
-          <Plan id={id} tenant={t} usage={usage} onDone={done} />
+          <Plan id={id} tenant={t} usage={usage} creditIsMain={main === "credit"} onDone={done} />
           {t && usage.data && <SideLimits id={id} tenant={t} limits={usage.data.side_limits ?? []} onDone={done} />}
           <Changes key={t?.revision} tenant={id} />
         </>
