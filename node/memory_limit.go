@@ -8,8 +8,8 @@ import (
 	"runtime/debug"
 	"time"
 
-	"sluice/internal/humanize"
 	"sluice/internal/hugepages"
+	"sluice/internal/humanize"
 	"sluice/internal/memory"
 	"sluice/internal/resources"
 	"sluice/internal/wait"
