@@ -54,7 +54,7 @@ var leeways = []leeway{
 	},
 	{
 		excuse.Guide("default: shares add to an even split", "The cluster splits into equal halves.",
-			"By default, each half may serve the whole quota, and the nodes' shares add up to a third quota."),
+			"By default, each half may serve the whole quota, and each node its share: three quotas in all."),
 		func(s *Simulation, k int, b *bound) {
 			if s.Available && b.inFault && s.splitNS > 0 && s.inWindow(s.splitNS) {
 				b.most = max(b.most, min(b.most+s.sharesInWindow(k), 3*s.limit(k)))

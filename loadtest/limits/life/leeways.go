@@ -17,8 +17,8 @@ const (
 	remainingIsApproximate = "They may lag by a second, or three during a change, and count up to 1 % of the quota " +
 		"twice for each other node."
 	remainingIsNear = "Apart from that, they are within 5 % of the quota outside faults."
-	lostLeaseIsHeld = "If it has lost its disk, it cannot return that lease, so removing or replacing the node " +
-		"later blocks the lease for another 25 s."
+	lostLeaseIsHeld = "If its disk is lost, the lease stays on record, and removing or replacing the node " +
+		"restarts those 25 s."
 )
 
 // leeways is the second half of the ledger's excuses. They take effect in this order, after the losses.
@@ -79,7 +79,7 @@ var leeways = []leeway{
 	},
 	{
 		excuse.Guide("a costly request keeps the rest in an overload", "A request costs more than is left, such as "+
-			"5 with 3 left. In an overload, its node can block those 3 for a second."),
+			"5 with 3 left. In an overload, other nodes may lack those 3 for a second."),
 		func(x *exchange, b *bounds) {
 			tooCostly := x.a.served+x.a.rejected.cost > x.allowance()
 			if x.g.is(LateMessages) && tooCostly && x.a.justRejected(x.r.At) {
