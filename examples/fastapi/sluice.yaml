@@ -46,7 +46,8 @@ routes:
   # Bodies up to 10 MiB.
   - {path: /api/upload, methods: [POST, PUT], service: items, strip: /api, max_body: 10MiB}
 
-  # Only with this permission.
+  # Only with this permission. With Auth0, also add allow: 'tenant == "YOUR-OWN-ORG-ID"', so that no customer can use
+  # it: see docs/guides/fastapi-auth0.md.
   - {path: /api/admin/*, service: items, strip: /api, require: [platform:admin]}
 
   # For all clients, within the anonymous limit.
