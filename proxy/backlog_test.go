@@ -127,6 +127,19 @@ func TestGuessesDoNotWaitInTheBacklog(t *testing.T) {
 	}
 }
 
+func TestSuccessesReachADetectorThatBansBeforeLaterFailures(t *testing.T) {
+	for mode, want := range map[string]bool{"enforce": true, "observe": false} {
+		g := newFixture(t, http.HandlerFunc(echo), "waf: {detector: {mode: "+mode+"}}\n"+openRoute)
+		g.backlog.setTimer(time.NewTimer(time.Hour)) // it takes requests, and nobody reports them
+		g.get("/items")
+		testkit.Await(t, "the request has ended", func() bool { return g.serving.Load() == 0 })
+		if got := g.backlog.queue[0].observed; got != want {
+			t.Errorf("%s: the detector knows of a request that waits: %t, want %t", mode, got, want)
+		}
+		g.awaitVerdicts()
+	}
+}
+
 func TestDetectedAttacksDoNotWaitInTheBacklogIfTheyLeadToABan(t *testing.T) {
 	enforcing := strings.Replace(detecting, "mode: detect", "mode: detect, detector: {mode: enforce}", 1)
 	g := newFixture(t, http.HandlerFunc(echo), enforcing+openRoute)

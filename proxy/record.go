@@ -85,19 +85,25 @@ func (g *Gateway) finish(req *request) {
 	if rec.Origin != response.FromEndpoint { // a proxy sends health checks for no client
 		req.listener.mismatches.Observe(&req.head, rec.ProxyMismatch, req.handler.address, g.deps.Log)
 	}
-	mayBan := false
-	if d := g.deps.Detector; d != nil {
+	if g.deps.Detector != nil {
 		req.observation = req.bans.Observation(&req.listener.proxies, req.decision)
-		ban.AddVerdict(&req.observation, rec)
-		maySignal := req.observation.Signals != 0 || (req.pendingVerdict != nil && req.verdictMayBan)
-		mayBan = maySignal && d.Enforces()
 	}
 	req.endCapture()
 	if who.Tenant != "" && g.deps.LastSeen != nil {
 		g.deps.LastSeen.Note(who.Tenant, who.Identity.Tier, req.head.Start, rec.Status == http.StatusTooManyRequests)
 	}
-	mayWait := req.isSmall() && !mayBan // a client could make many more attempts while its fault waits
+	mayWait := req.isSmall()
 	req.release()
+
+	// A detector that bans learns of each request at once. A client could make many more attempts while its fault
+	// waits, and a shared address could be banned while the successes of its users wait.
+	switch {
+	case req.pendingVerdict != nil && req.verdictMayBan:
+		mayWait = false
+	case g.detectorBans():
+		g.informDetector(req)
+		mayWait = mayWait && req.observation.Signals == 0
+	}
 	if mayWait && g.backlog.add(req) {
 		return
 	}
@@ -140,11 +146,15 @@ func (g *Gateway) doStep(step func(*Gateway, *request), req *request) {
 
 func (g *Gateway) writeAccessLine(req *request) { g.deps.AccessLog.Write(&req.record) }
 
+func (g *Gateway) detectorBans() bool { return g.deps.Detector != nil && g.deps.Detector.Enforces() }
+
 func (g *Gateway) informDetector(req *request) {
-	if g.deps.Detector != nil {
-		ban.AddVerdict(&req.observation, &req.record)
-		g.deps.Detector.Observe(&req.observation)
+	if g.deps.Detector == nil || req.observed {
+		return
 	}
+	req.observed = true
+	ban.AddVerdict(&req.observation, &req.record)
+	g.deps.Detector.Observe(&req.observation)
 }
 
 func (g *Gateway) recycle(req *request) {

@@ -66,6 +66,7 @@ type request struct {
 	delay          time.Duration               // time of waiting for authorizers and for self-service
 
 	observation detector.Observation // of a finished request
+	observed    bool                 // the detector has it
 	inBacklog   bool
 	dry         bool // it is of a [DryRun]
 

@@ -17,8 +17,7 @@ func (req *request) inspect() *reject.Rejection {
 	if svc := req.service(); svc != nil && svc.openAPI != nil {
 		r.Formats = svc.openAPI.Formats(req.rewrite.Method(), req.rewrite.Path())
 	}
-	d := req.gateway.deps.Detector
-	req.verdictMayBan = p.CountsAttacks() && d != nil && d.Enforces()
+	req.verdictMayBan = p.CountsAttacks() && req.gateway.detectorBans()
 	needsVerdict := req.verdictMayBan || req.capture() != nil || req.head.Field(explainHeader) != nil
 	r.MayPostpone = !needsVerdict && req.isSmall() && req.gateway.backlog.hasRoom()
 	var err error
