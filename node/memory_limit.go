@@ -8,11 +8,11 @@ import (
 	"runtime/debug"
 	"time"
 
-	"sluice/internal/hugepages"
 	"sluice/internal/humanize"
 	"sluice/internal/memory"
 	"sluice/internal/resources"
 	"sluice/internal/wait"
+	"sluice/node/hugepages"
 	"sluice/node/upgrade"
 	"sluice/telemetry"
 )
