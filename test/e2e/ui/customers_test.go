@@ -125,10 +125,26 @@ func TestUIHasOneMainActionForATenantsState(t *testing.T) {
 	u.command(t, "tenant set org_monthly --tier monthly")
 	u.getAs(t, "monthly", "/orders").Want(200)
 	wantMain("monthly", "quota used up", "Raise temporarily")
+	p.Click("Raise temporarily")
+	p.Fill("Reason", "a launch")
+	p.Click("Raise")
+	p.Sees("Limit raised for")
+	u.getAs(t, "monthly", "/orders").Want(200)
 
 	u.command(t, "tenant set org_prepaid --tier prepaid")
 	u.getAs(t, "prepaid", "/export").Want(429)
+	for range 5 { // the hourly quota is full, too, but it renews by itself
+		u.getAs(t, "prepaid", "/orders").Want(200)
+	}
 	wantMain("prepaid", "rejected by the limit paid", "Add credit")
+	p.Click("Add credit")
+	p.Has("Limit")
+	if got := browser.Eval[string](p, `document.querySelector("dialog [name=limit]").value`); got != "paid" {
+		t.Errorf("the credit is for the limit %q, want paid", got)
+	}
+
+	p.Go("/ui/tenants")
+	p.Sees("count only each tenant's first limit")
 }
 
 func TestUISaysThatAListIsCut(t *testing.T) {

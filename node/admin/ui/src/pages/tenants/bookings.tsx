@@ -16,10 +16,10 @@ interface BookingProps {
 const isUsedUp = (u: Usage) => u.used > 0 && u.used >= u.limit; // a prepaid limit of 0 has nothing to use up
 
 /** The only limit, or the only one that is used up. Any other guess could book on a limit that the tenant never meets. */
-function obviousLimit(limits: readonly Usage[], isCredit: boolean): string {
+function obviousLimit(items: readonly Usage[]): string {
+  const limits = items.filter((u) => !u.reserve);
   const [first, second] = limits.length === 1 ? limits : limits.filter(isUsedUp);
-  if (!first || second) return "";
-  return isCredit && routeOf(first.policy) ? "" : first.policy; // a customer rarely buys credit for one route
+  return first && !second ? first.policy : "";
 }
 
 function optionOf(u: Usage): [string, string] {
@@ -28,9 +28,9 @@ function optionOf(u: Usage): [string, string] {
 }
 
 /** The choice of a limit. With amountHelp, a field for an amount in the limit's unit follows. */
-function BookingFields({ items, amountHelp, isCredit = false }: { items: readonly Usage[]; amountHelp?: string; isCredit?: boolean }) {
+function BookingFields({ items, amountHelp, preselected = obviousLimit(items) }: { items: readonly Usage[]; amountHelp?: string; preselected?: string }) {
   const limits = items.filter((u) => !u.reserve);
-  const [policy, setPolicy] = useState(obviousLimit(limits, isCredit));
+  const [policy, setPolicy] = useState(preselected);
   const chosen = limits.find((u) => u.policy === policy);
   const others = limits.filter((u) => u !== chosen && isUsedUp(u)).map((u) => titleOf(u.policy)).join(", ");
   return (
@@ -63,7 +63,9 @@ export function ResetUsage({ id, name, items, onClose, onDone }: BookingProps) {
 }
 
 /** Gives a tenant a credit. */
-export function AddCredit({ id, name, items, onClose, onDone }: BookingProps) {
+export function AddCredit({ id, name, items, limit, onClose, onDone }: BookingProps & { limit: string | undefined }) {
+  const guess = obviousLimit(items);
+  const preselected = limit ?? (routeOf(guess) ? "" : guess); // a customer rarely buys credit for one route
   const save = async (v: Record<string, string>) => {
     const body = { limit: v.limit, amount: amountIn(v.amount ?? ""), for: v.for, reason: v.reason ?? "", ...(v.id && { id: v.id }) };
     await ok(api.POST("/api/v1/tenants/{id}/credits", { params: { path: { id } }, body }));
@@ -72,7 +74,7 @@ export function AddCredit({ id, name, items, onClose, onDone }: BookingProps) {
   return (
     <Dialog title={`Add credit for ${name}`} onClose={onClose}>
       <Form submit="Add" onSubmit={save} onCancel={onClose}>
-        <BookingFields items={items} isCredit amountHelp="Spent after the limit is reached. Credit does not renew, and is kept if the tier changes." />
+        <BookingFields items={items} preselected={preselected} amountHelp="Spent after the limit is reached. Credit does not renew, and is kept if the tier changes." />
         <Field label="Expires" name="for" value="365d" options={[["365d", "in a year"], ["90d", "in 90 days"], ["30d", "in 30 days"], ["7d", "in 7 days"]]} />
         <Field label="Order number" name="id" help="Optional. Prevents adding the same credit twice." />
         <Field label="Reason" name="reason" required placeholder="Bought on 3 November" />

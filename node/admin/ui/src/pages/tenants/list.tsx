@@ -48,6 +48,7 @@ export function TenantList() {
         <Choice name="state" label="Status" options={[["", "All"], ["suspended", "Suspended"], ["raised", "Limit raised"], ["unknown", "Not configured"]]} />
       </Filters>
       {seen && seen.missing.length > 0 && <p role="status"><Badge state="warn">{seen.missing.join(", ")} did not respond, so these numbers are incomplete</Badge></p>}
+      <p class="rest">“Quota used” and its status count only each tenant's first limit. Its page shows all limits.</p>
       <Table
         name="tenants" columns={columns} id={(t) => t.tenant} deps={[q, above, tier, state]} order="-used_ratio" every={10_000}
         load={async (page, signal) => {

@@ -36,13 +36,13 @@ interface PlanProps {
   id: string;
   tenant: Tenant | undefined;
   usage: Load<Schema<"TenantUsage">>;
-  /** Adding credit is the main action of the page. */
-  creditIsMain: boolean;
+  /** The limit that needs credit, if adding it is the main action of the page. */
+  creditFor: string | undefined;
   onDone: (text: string) => void;
 }
 
 /** A tenant's limits with their credits, overage and corrections. */
-export function Plan({ id, tenant, usage, creditIsMain, onDone }: PlanProps) {
+export function Plan({ id, tenant, usage, creditFor, onDone }: PlanProps) {
   const [doing, setDoing] = useState<Doing>();
   const account = useLoad((signal) => ok(api.GET("/api/v1/tenants/{id}/ledger", { params: { path: { id }, query: { limit: 1000 } }, signal })), [id]);
   const items = usage.data?.items ?? [];
@@ -61,7 +61,7 @@ export function Plan({ id, tenant, usage, creditIsMain, onDone }: PlanProps) {
         <h2>Limits</h2>
         {may("operator") && (
           <>
-            <button type="button" class={creditIsMain ? "main" : undefined} disabled={!usage.data} onClick={() => setDoing("credit")}>Add credit</button>
+            <button type="button" class={creditFor ? "main" : undefined} disabled={!usage.data} onClick={() => setDoing("credit")}>Add credit</button>
             <button type="button" disabled={!usage.data} onClick={() => setDoing("reset")}>Reset usage</button>
           </>
         )}
@@ -76,7 +76,7 @@ export function Plan({ id, tenant, usage, creditIsMain, onDone }: PlanProps) {
       )}
       {account.data && <Ledger id={id} {...account.data} onDone={done} />}
       {tenant?.notes && <p class="tenant-quiet">{tenant.notes}</p>}
-      {doing === "credit" && <AddCredit {...dialog} items={items} onDone={() => done(`Credit added for ${name}`)} />}
+      {doing === "credit" && <AddCredit {...dialog} limit={creditFor} items={items} onDone={() => done(`Credit added for ${name}`)} />}
       {doing === "reset" && <ResetUsage {...dialog} items={items} onDone={() => done(`Usage reset for ${name}`)} />}
       {doing === "bypass" && <StartBypass tenant={id} onClose={close} />}
       {doing === "correct" && <Correct {...dialog} items={items} onDone={() => done(`Usage corrected for ${name}`)} />}

@@ -90,11 +90,15 @@ export function OneTenant({ id }: { id: string }) {
   const { route } = useLocation();
   const { items = [], limits = [] } = usage.data ?? {};
   const fullest = fullestQuota(items);
-  const needsCredit = rejections.data?.items.some((r) => lacksCredit(items, limitBehind(r, limits)?.name ?? "")) ?? false;
+  const rejecting = rejections.data?.items.flatMap((r) => limitBehind(r, limits)?.name ?? []);
+  const unpaid = rejecting?.find((policy) => lacksCredit(items, policy));
+  // A full quota rejects the next request, even if the logs have no 429 yet.
+  const isFull = fullest && fullest.limit > 0 && fullest.used >= fullest.limit;
+  const nextCause = isFull ? { part: "quota", id: fullest.policy, requests: 0 } : undefined;
   const state = listed && t && {
     ...listed, ...(fullest && { used: fullest.used, limit: fullest.limit }), suspended: t.suspended, banned: Boolean(bans.data?.targets.length),
   };
-  const main = state ? mainAction(state, needsCredit) : listed === null && "limits";
+  const main = state ? mainAction(state, unpaid !== undefined) : "limits";
   const look = (action: typeof main) => (action === main ? "main" : undefined); // a button keeps its place when the state changes
   return (
     <div class="tenants">
@@ -113,7 +117,7 @@ export function OneTenant({ id }: { id: string }) {
           <div class="tenant-doing">
             {main === "bans" && <button type="button" class="main" onClick={() => route(href("/security", undefined, { tab: "bans" }))}>Review bans</button>}
             <button type="button" class={look("limits")} disabled={!t} onClick={() => setDoing("limits")}>Change limits</button>
-            <button type="button" class={look("raise")} onClick={() => raise()}>Raise temporarily</button>
+            <button type="button" class={look("raise")} onClick={() => raise(nextCause)}>Raise temporarily</button>
             {t?.suspended ? <Action look="main" run={() => resume().then(() => done(`${title} resumed`))}>Resume</Action>
               : <button type="button" class="risky" onClick={() => setDoing("suspend")}>Suspend</button>}
           </div>
@@ -128,7 +132,7 @@ export function OneTenant({ id }: { id: string }) {
       {tab === "" && (
         <>
           {rejections.data && usage.data && <RejectionCauses tenant={id} rejections={rejections.data} applied={enforcedLimits(usage.data)} onRaise={raise} />}
-          <Plan id={id} tenant={t} usage={usage} creditIsMain={main === "credit"} onDone={done} />
+          <Plan id={id} tenant={t} usage={usage} creditFor={main === "credit" ? unpaid : undefined} onDone={done} />
           {t && usage.data && <SideLimits id={id} tenant={t} limits={usage.data.side_limits ?? []} onDone={done} />}
           <Changes key={t?.revision} tenant={id} />
         </>
