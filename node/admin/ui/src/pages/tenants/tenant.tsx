@@ -92,9 +92,9 @@ export function OneTenant({ id }: { id: string }) {
   const fullest = fullestQuota(items);
   const rejecting = rejections.data?.items.flatMap((r) => limitBehind(r, limits)?.name ?? []);
   const unpaid = rejecting?.find((policy) => lacksCredit(items, policy));
-  // A full quota rejects the next request, even if the logs have no 429 yet.
+  // A full quota is the likely cause while the logs have no 429. They know better: credits or overage may lift it.
   const isFull = fullest && fullest.limit > 0 && fullest.used >= fullest.limit;
-  const nextCause = isFull ? { part: "quota", id: fullest.policy, requests: 0 } : undefined;
+  const nextCause = isFull && !rejections.data?.items.length ? { part: "quota", id: fullest.policy, requests: 0 } : undefined;
   const state = listed && t && {
     ...listed, ...(fullest && { used: fullest.used, limit: fullest.limit }), suspended: t.suspended, banned: Boolean(bans.data?.targets.length),
   };
