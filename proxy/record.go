@@ -101,7 +101,7 @@ func (g *Gateway) finish(req *request) {
 	case req.pendingVerdict != nil && req.verdictMayBan:
 		mayWait = false
 	case g.detectorBans():
-		g.informDetector(req)
+		g.doStep((*Gateway).informDetector, req)
 		mayWait = mayWait && req.observation.Signals == 0
 	}
 	if mayWait && g.backlog.add(req) {
