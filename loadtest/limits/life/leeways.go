@@ -18,7 +18,7 @@ const (
 		"twice for each other node."
 	remainingIsNear = "Apart from that, they are within 5 % of the quota outside faults."
 	lostLeaseIsHeld = "If its disk is lost, the lease stays on record, and removing or replacing the node " +
-		"restarts those 25 s."
+		"later blocks it for another 25 s."
 )
 
 // leeways is the second half of the ledger's excuses. They take effect in this order, after the losses.
