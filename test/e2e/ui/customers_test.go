@@ -21,6 +21,8 @@ func startShop(t *testing.T) *ui {
 		"requests: 1000,", "requests: 5,",
 		"tiers:\n", `tiers:
   monthly: {limits: [{requests: 100, per: 1h}, {name: monthly, requests: 1, per: month}]}
+  capped: {limits: [{requests: 100, per: 1h}, {name: monthly, requests: 3, per: month}]}
+  metered: {limits: [{requests: 100, per: 1h}, {name: monthly, requests: 3, per: month, overage: 100}]}
   prepaid: {limits: [{requests: 5, per: 1h}, {name: paid, requests: 0, per: month, routes: [export]}]}
 `,
 		"routes:\n", `routes:
@@ -94,6 +96,28 @@ func wantNoLimitChosen(t *testing.T, p *browser.Page) {
 	p.Has("Limit")
 	if !browser.Eval[bool](p, `document.querySelector("dialog [name=limit]").validity.valueMissing`) {
 		t.Errorf("the dialog does not ask for the limit:\n%s", p.Text())
+	}
+}
+
+// Both tenants are rejected by a route's limit, and then fill their monthly quota. Only one of them has overage.
+func TestUIRaisesTheLimitThatRejectsNow(t *testing.T) {
+	t.Parallel()
+	u := startShop(t)
+	p := u.open(t, "/ui/")
+	for tier, rejected := range map[string]string{"capped": "/orders", "metered": "/export"} {
+		u.command(t, "tenant set org_"+tier+" --tier "+tier)
+		for _, status := range []int{200, 200, 429, 429, 429} {
+			u.getAs(t, tier, "/export").Want(status)
+		}
+		u.getAs(t, tier, "/orders").Want(200)
+		u.getAs(t, tier, rejected).Want(429)
+		visit(p, "/ui/tenants/org_"+tier)
+		p.Sees("shop-"+tier, "100%")
+		p.Click("Raise temporarily")
+		p.Fill("Reason", "a launch")
+		p.Click("Raise")
+		p.Sees("Limit raised for")
+		u.getAs(t, tier, rejected).Want(200)
 	}
 }
 

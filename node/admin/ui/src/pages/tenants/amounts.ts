@@ -29,8 +29,13 @@ export function fullestQuota(items: readonly Usage[]): Usage | undefined {
   return quotas.toSorted((a, b) => b.used / b.limit - a.used / a.limit)[0] ?? items[0];
 }
 
+/** Whether credits or overage are left to pay when a limit is used up. */
+export function hasReserve(items: readonly Usage[], policy: string): boolean {
+  return items.some((u) => u.of === policy && u.remaining > 0);
+}
+
 /** Whether a limit is 0, and neither credits nor overage are left to pay in its place. */
 export function lacksCredit(items: readonly Usage[], policy: string): boolean {
   const isPrepaid = items.some((u) => u.policy === policy && u.limit === 0);
-  return isPrepaid && !items.some((u) => u.of === policy && u.remaining > 0);
+  return isPrepaid && !hasReserve(items, policy);
 }

@@ -7,7 +7,7 @@ import { may } from "../../session";
 import { TenantDomains } from "../domains/of-tenant";
 import { TenantKeys } from "../keys/of-tenant";
 import { Latency } from "../routes/latency";
-import { fullestQuota, lacksCredit } from "./amounts";
+import { fullestQuota, hasReserve, lacksCredit } from "./amounts";
 import { BanNotice, useBans } from "./bans";
 import { ChangeLimits, EditDetails, Suspend } from "./change";
 import { NotExported } from "./export";
@@ -92,9 +92,9 @@ export function OneTenant({ id }: { id: string }) {
   const fullest = fullestQuota(items);
   const rejecting = rejections.data?.items.flatMap((r) => limitBehind(r, limits)?.name ?? []);
   const unpaid = rejecting?.find((policy) => lacksCredit(items, policy));
-  // A full quota is the likely cause while the logs have no 429. They know better: credits or overage may lift it.
-  const isFull = fullest && fullest.limit > 0 && fullest.used >= fullest.limit;
-  const nextCause = isFull && !rejections.data?.items.length ? { part: "quota", id: fullest.policy, requests: 0 } : undefined;
+  // A quota that is used up rejects the next request, whichever limit the logs name for earlier ones.
+  const isUsedUp = fullest && fullest.limit > 0 && fullest.used >= fullest.limit && !hasReserve(items, fullest.policy);
+  const nextCause = isUsedUp ? { part: "quota", id: fullest.policy, requests: 0 } : undefined;
   const state = listed && t && {
     ...listed, ...(fullest && { used: fullest.used, limit: fullest.limit }), suspended: t.suspended, banned: Boolean(bans.data?.targets.length),
   };
