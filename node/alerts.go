@@ -39,7 +39,7 @@ type alerts struct {
 func newAlerts(a *app, doc *conf.Document) *alerts {
 	al := &alerts{app: a, mounts: []string{doc.Node.DataDir}}
 	for _, log := range logapi.Names {
-		if file := a.logs.file(log); file != "" {
+		if file := a.logs.files[log]; file != "" {
 			al.mounts = append(al.mounts, filepath.Dir(file))
 		}
 	}

@@ -216,7 +216,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	shown := &view.Deps{
 		Config: doc, Member: a.gossip, Gateway: a.gateway, Limits: a.limits, Upstreams: a.upstreams,
 		Drains: a.drains, LastSeen: a.lastSeen, Traffic: a.traffic, Bans: a.bans, Detector: a.detector,
-		Traces: traces, AccessLog: a.logs.access, LogFile: a.logs.file, Log: log, Store: a.policies.Store,
+		Traces: traces, AccessLog: a.logs.access, LogFile: a.logs.flushedFile, Log: log, Store: a.policies.Store,
 		Replicated: a.replicated, Hits: a.ownHits, Shadows: shadows,
 	}
 	a.cluster = view.NewCluster(shown)

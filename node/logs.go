@@ -24,19 +24,19 @@ type logs struct {
 	traces   *telemetry.Stream
 	tracer   *trace.Tracer // nil: no spans
 	log      *slog.Logger
-	files    map[string]string // the files by stream, for streams that are written to files; read only
+	files    map[string]string            // the files by stream, for streams that are written to files; read only
+	streams  map[string]*telemetry.Stream // all but traces, by name; read only
 }
 
 // openLogs opens the files, so that the start fails when one of them cannot be written.
 func openLogs(doc *conf.Document, version string, generation int, log *slog.Logger) (l *logs, err error) {
-	l = &logs{log: log, files: map[string]string{}}
+	l = &logs{log: log, files: map[string]string{}, streams: map[string]*telemetry.Stream{}}
 	if l.redactor, err = newRedactor(doc); err != nil {
 		return nil, fmt.Errorf("%s: logs.redact: %w", doc.Pos("logs.redact"), err)
 	}
 	access := &doc.Logs.Access
 	security := &doc.Logs.Security
 	bodies := &doc.Logs.Payload
-	streams := map[string]*telemetry.Stream{}
 	for _, o := range []telemetry.StreamOptions{
 		{Name: "access", File: access.File, Keep: access.Keep.Std(), MaxSize: int64(access.MaxSize)},
 		{
@@ -52,16 +52,16 @@ func openLogs(doc *conf.Document, version string, generation int, log *slog.Logg
 			return nil, err
 		}
 		o.Logger = log
-		if streams[o.Name], err = telemetry.OpenStream(o); err != nil {
+		if l.streams[o.Name], err = telemetry.OpenStream(o); err != nil {
 			return nil, err
 		}
 		if o.File != "stdout" && o.File != "off" {
 			l.files[o.Name] = o.File
 		}
 	}
-	l.access = telemetry.NewAccessLog(streams["access"], doc.Node.Name, generation, l.redactor)
+	l.access = telemetry.NewAccessLog(l.streams["access"], doc.Node.Name, generation, l.redactor)
 	l.access.OmitPassedChecks = access.HealthChecks == "failed"
-	l.security, l.payload = streams["security"], streams["payload"]
+	l.security, l.payload = l.streams["security"], l.streams["payload"]
 	if l.traces, l.tracer, err = openTraces(doc, l.redactor, log); err != nil {
 		return nil, err
 	}
@@ -78,8 +78,20 @@ func newRedactor(doc *conf.Document) (*redact.Redactor, error) {
 	})
 }
 
-// file returns the file of a stream, or "" when it has none.
-func (l *logs) file(name string) string { return l.files[name] }
+// flushTime bounds a reader's wait for the newest lines, so that a slow disk does not hide the older ones.
+const flushTime = 250 * time.Millisecond
+
+// flushedFile returns the file of a stream when it has the lines so far, or "" if there is no file.
+func (l *logs) flushedFile(name string) string {
+	file := l.files[name]
+	if file != "" {
+		select {
+		case <-l.streams[name].Flush():
+		case <-time.After(flushTime):
+		}
+	}
+	return file
+}
 
 // lastLinesTime is how long a process that stops waits for its logs. It is less than the grace of their component.
 const lastLinesTime = 4500 * time.Millisecond

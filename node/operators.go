@@ -102,7 +102,7 @@ func (a *app) newAdminGroups(names *tenantref.Resolver) ([]api.Group, selfservic
 		},
 		&liveapi.Group{Source: a.traffic, Routing: a.routing, Alerts: a.alerts.List, TenantHistory: a.tenancy.History},
 		&logapi.Group{
-			File: a.logs.file, Nodes: logNodes, GeoIP: a.gateway.GeoIP, RouteNames: a.gateway.Routes, Log: a.log,
+			File: a.logs.flushedFile, Nodes: logNodes, GeoIP: a.gateway.GeoIP, RouteNames: a.gateway.Routes, Log: a.log,
 			Captures: a.captures.byOperators, ActiveCaptures: a.captures.active,
 		},
 		&sessionapi.Group{Sessions: a.logins.Store},

@@ -110,6 +110,9 @@ func (g *Gateway) workOffBacklog() {
 		}
 	}
 	clear(b.batch)
+	if len(complete) > 0 {
+		g.deps.AccessLog.Flush() // the lines have waited long enough
+	}
 }
 
 // takeVerdictSafely is takeVerdict, but after a panic in the inspection, the request is reported without a verdict.

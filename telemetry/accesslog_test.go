@@ -87,6 +87,45 @@ func TestLinesAreWrittenWithinAFlush(t *testing.T) {
 	})
 }
 
+func TestFlushWritesAllLinesAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		out := &memory{}
+		a := newAccessLog(StreamOptions{}, out)
+		run(t, a)
+		began, want := time.Now(), 0
+		for _, lines := range []int{0, 1, 2000} {
+			for range lines {
+				a.Write(fullRecord())
+			}
+			a.WritePriority([]byte("{}"))
+			want += lines + 1
+			<-a.Flush()
+			if got := out.count(); got != want || time.Since(began) > 0 {
+				t.Errorf("%d lines after %v, want %d at once", got, time.Since(began), want)
+			}
+		}
+	})
+}
+
+func TestFlushDoesNotWaitForADiskThatHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		out := &memory{gate: make(chan struct{})}
+		a := newAccessLog(StreamOptions{}, out)
+		stop := run(t, a)
+		const lines = 3 * maxFlushes
+		for range lines {
+			a.Write(fullRecord())
+			a.Flush()
+			synctest.Wait()
+		}
+		close(out.gate)
+		stop()
+		if got := out.count(); got != lines {
+			t.Errorf("%d lines, want %d", got, lines)
+		}
+	})
+}
+
 func TestAFlushJoinsTheShardsThatFitOneBatch(t *testing.T) {
 	for _, c := range []struct{ bytesPerShard, writes int }{{100, 1}, {batchSize/2 + 1, 2}} {
 		synctest.Test(t, func(t *testing.T) {

@@ -70,6 +70,8 @@ const (
 	batchSize = 64 << 10
 	// flushEvery is the longest time that a line waits for its batch to fill.
 	flushEvery = 100 * time.Millisecond
+	// maxFlushes is how many calls of Flush may wait for Run, and how many for the disk.
+	maxFlushes = 64
 )
 
 // Stream is a log of lines, each one JSON object by convention, which are written
@@ -99,6 +101,21 @@ type Stream struct {
 	dropped     atomic.Uint64
 	failing     Throttle
 	priority    shard // the lines of WritePriority that wait for the disk; its buffer is none of the batches
+
+	// A flush takes the way of its batches: first to Run, and then to the disk.
+	flushes, diskFlushes flushQueue
+}
+
+// flushQueue has the channels that [Stream.Flush] has returned.
+type flushQueue chan chan<- struct{}
+
+// add never waits. A full queue means that the disk hangs, so the flush ends at once.
+func (q flushQueue) add(done chan<- struct{}) {
+	select {
+	case q <- done:
+	default:
+		close(done)
+	}
 }
 
 // output writes the batches to a file or pipe. One goroutine calls it, except sweep.
@@ -168,6 +185,9 @@ func newStream(o StreamOptions, out output) *Stream {
 		maxBacklog: batches,
 		free:       make(chan []byte, batches),
 		size:       size,
+
+		flushes:     make(flushQueue, maxFlushes),
+		diskFlushes: make(flushQueue, maxFlushes),
 	}
 	if len(o.Sinks) > 0 {
 		s.maxBacklog = max(batches-2*shards, batches/2)
@@ -218,6 +238,18 @@ func (s *Stream) WritePriority(line []byte) {
 	} else if s.out != nil {
 		p.batch = append(p.batch, line...)
 	}
+}
+
+// Flush has the lines so far written now, and does not wait. The channel is closed when the file has them. That may
+// never happen if the disk hangs or Run has ended, so wait for it with a timeout.
+func (s *Stream) Flush() <-chan struct{} {
+	done := make(chan struct{})
+	if s.disabled() {
+		close(done)
+	} else {
+		s.flushes.add(done)
+	}
+	return done
 }
 
 // begin locks a shard and returns its number, and the batch to which one line of at most maxLine bytes may be
@@ -310,6 +342,13 @@ func (s *Stream) Run(ctx context.Context) error {
 		case <-tick.C:
 			s.flush(false)
 			s.shrink()
+		case done := <-s.flushes:
+			s.flush(false)
+			if s.out == nil {
+				close(done)
+			} else {
+				s.diskFlushes.add(done)
+			}
 		case <-ctx.Done():
 			s.flush(true)
 			open = false
@@ -396,14 +435,25 @@ func (s *Stream) runDisk(ctx context.Context) error {
 			if !ok {
 				return s.out.close()
 			}
-			s.write(batch)
-			s.free <- batch[:0] // never waits, see Stream
+			s.writeAndFree(batch)
+		case done := <-s.diskFlushes:
+			s.write(s.priority.take(false))
+			for range len(s.disk) {
+				s.writeAndFree(<-s.disk)
+			}
+			close(done)
+			continue // flushes without lines must not put off the idle work
 		case <-idle.C:
 			s.write(s.priority.take(false))
 			s.report(s.out.idle(), 0)
 		}
 		idle.Reset(idleEvery)
 	}
+}
+
+func (s *Stream) writeAndFree(batch []byte) {
+	s.write(batch)
+	s.free <- batch[:0] // never waits, see Stream
 }
 
 func (s *Stream) write(batch []byte) {

@@ -55,7 +55,7 @@ type Deps struct {
 	Detector   *detector.Detector
 	Traces     *trace.Memory // of recent requests
 	AccessLog  *telemetry.AccessLog
-	LogFile    func(log string) string // "": it is in no file
+	LogFile    func(log string) string // it may wait briefly for the newest lines; "": no file
 	Log        *slog.Logger
 }
 

@@ -47,10 +47,10 @@ func NewExplainer(d *Deps) *Explainer {
 // source returns where to find a log's lines on this node. For the access log, this includes the requests
 // in memory.
 func (x *Explainer) source(log string) logapi.Source {
+	x.d.Gateway.CatchUp() // another node may be asking
 	s := logapi.Source{File: x.d.LogFile(log), GeoIP: x.d.Gateway.GeoIP}
 	if log == "access" {
 		s.Recent = func(each func(time.Time, []byte)) {
-			x.d.Gateway.CatchUp()
 			x.d.Traces.Each(func(r *telemetry.Record) { each(r.Time.Add(r.Duration), x.d.AccessLog.Line(r)) })
 		}
 	}

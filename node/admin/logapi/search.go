@@ -22,7 +22,7 @@ import (
 
 // Group has the dependencies of the handlers. They must be safe for concurrent use.
 type Group struct {
-	File           func(log string) string // the file of one of Names, or "" if it has none
+	File           func(log string) string // the file of one of Names, or "" if it has none; it may wait briefly
 	Nodes          func() []Node           // this node, and the others of its cluster
 	GeoIP          GeoIP
 	Captures       api.Temporary[Capture] // without those of the configuration
