@@ -82,6 +82,7 @@ func (g *Gateway) RunBacklog(ctx context.Context) error {
 	g.backlog.setTimer(due)
 	for wait.For(ctx, due.C) == nil {
 		g.workOffBacklog()
+		g.deps.AccessLog.Flush() // the lines have waited long enough
 	}
 	g.backlog.setTimer(nil)
 	g.workOffBacklog()
@@ -110,9 +111,6 @@ func (g *Gateway) workOffBacklog() {
 		}
 	}
 	clear(b.batch)
-	if len(complete) > 0 {
-		g.deps.AccessLog.Flush() // the lines have waited long enough
-	}
 }
 
 // takeVerdictSafely is takeVerdict, but after a panic in the inspection, the request is reported without a verdict.

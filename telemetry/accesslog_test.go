@@ -107,12 +107,12 @@ func TestFlushWritesAllLinesAtOnce(t *testing.T) {
 	})
 }
 
-func TestFlushDoesNotWaitForADiskThatHangs(t *testing.T) {
+func TestFlushesNeitherWaitNorCostLinesWhileTheDiskHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &memory{gate: make(chan struct{})}
 		a := newAccessLog(StreamOptions{}, out)
 		stop := run(t, a)
-		const lines = 3 * maxFlushes
+		lines := 2 * cap(a.free) // more than there are batches
 		for range lines {
 			a.Write(fullRecord())
 			a.Flush()

@@ -240,8 +240,8 @@ func (s *Stream) WritePriority(line []byte) {
 	}
 }
 
-// Flush has the lines so far written now, and does not wait. The channel is closed when the file has them. That may
-// never happen if the disk hangs or Run has ended, so wait for it with a timeout.
+// Flush has the lines so far written now, and does not wait. The channel is closed when the file has them, or at once
+// if the disk is behind. It may stay open if the disk hangs or Run has ended, so wait for it with a timeout.
 func (s *Stream) Flush() <-chan struct{} {
 	done := make(chan struct{})
 	if s.disabled() {
@@ -343,12 +343,7 @@ func (s *Stream) Run(ctx context.Context) error {
 			s.flush(false)
 			s.shrink()
 		case done := <-s.flushes:
-			s.flush(false)
-			if s.out == nil {
-				close(done)
-			} else {
-				s.diskFlushes.add(done)
-			}
+			s.flushEarly(done)
 		case <-ctx.Done():
 			s.flush(true)
 			open = false
@@ -361,6 +356,21 @@ func (s *Stream) Run(ctx context.Context) error {
 	endSinks()
 	running.Wait()
 	return errors.Join(errs...)
+}
+
+// flushEarly serves a call of Flush. It gives up if the disk is behind: each flush takes a batch, however few lines it
+// has, so frequent ones would use up the buffer.
+func (s *Stream) flushEarly(done chan<- struct{}) {
+	switch {
+	case s.out == nil:
+		s.flush(false)
+		close(done)
+	case len(s.disk) > s.maxBacklog/16:
+		close(done)
+	default:
+		s.flush(false)
+		s.diskFlushes.add(done)
+	}
 }
 
 // flush dispatches the full batches and those in the shards. It joins the latter where they fit, because each batch
