@@ -21,16 +21,18 @@ var installedDocument = regexp.MustCompile(
 		`^(?:licen[cs]e|copying|copyright|notice|authors|changes|changelog|history|news|readme|faq|todo)` +
 		`(?:\.debian|\.txt)?(?:\.gz)?$`)
 
+var number = regexp.MustCompile(`\d+`)
+
 // InstalledTexts returns paragraphs of the documents and docstrings below a folder that has a folder for each package,
 // such as /usr/share/doc, site-packages or node_modules, without blocks of code. All texts of a package are in the same
-// half.
+// half. Paragraphs that differ only in their numbers, such as the headings of a changelog, are one text.
 func InstalledTexts(root string) ([]Text, error) {
 	packages, err := os.ReadDir(root)
 	if err != nil {
 		return nil, err
 	}
 	var all []Text
-	seen := map[string]bool{}
+	seen, seenForms := map[string]bool{}, map[string]bool{}
 	for _, p := range packages {
 		var texts []Text
 		err := filepath.WalkDir(filepath.Join(root, p.Name()), func(name string, d fs.DirEntry, err error) error {
@@ -46,6 +48,11 @@ func InstalledTexts(root string) ([]Text, error) {
 				content = docstrings(content)
 			}
 			for _, paragraph := range newParagraphs(paragraphsOfDocument(content), seen) {
+				form := number.ReplaceAllString(paragraph, "0")
+				if seenForms[form] {
+					continue
+				}
+				seenForms[form] = true
 				texts = append(texts, Text{Text: paragraph, Source: name, Unseen: hash(p.Name())>>8&1 == 1})
 			}
 			return err
