@@ -198,7 +198,13 @@ func (in *inspection) prefilterArg(v prefilter.Var, a *pair, data bool, exceptio
 	clear = s.Clear(v, a.value)
 	if !clear {
 		s.View(in.setting.contextOf(a, data))
-		clear = check(v, withoutTail(a.value))
+		beginning := withoutTail(a.value)
+		clear = check(v, beginning)
+		if len(beginning) < len(a.value) && len(in.e.profile.Rules) > 0 { // the operator's rules may look for any text
+			s.View(operatorsView)
+			key := in.parsed.texts.lower(a.name)
+			clear = s.ValueAgain(v, key, a.value, exceptions.of(key)) && clear
+		}
 	}
 	s.View(contextOfName(a, data))
 	return (s.Clear(v+1, a.name) || check(v+1, a.name)) && clear

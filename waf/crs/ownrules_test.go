@@ -1,6 +1,7 @@
 package crs
 
 import (
+	"encoding/base64"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -127,6 +128,38 @@ func withRules(t *testing.T, text string) (*RuleSet, error) {
 		t.Cleanup(e.Close)
 	}
 	return e, err
+}
+
+// The built-in rules read only the beginning of a long text in Base64. Padding must hide nothing from other rules.
+func TestOperatorsRulesReadWholeValues(t *testing.T) {
+	long.Test(t)
+	e, err := withRules(t, `SecRule ARGS "@contains swordfish" "id:1,phase:2,deny"
+SecRule ARGS:/name$/ "@gt 2000" "id:2,phase:2,t:length,deny"
+SecRule &ARGS:/once$/ "@eq 1" "id:3,phase:2,deny"`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	padding := strings.Repeat("Ab", 2*inspectedOfTail)
+	for _, c := range []struct {
+		name, value string
+		refused     bool
+	}{{"note", padding, false}, {"note", padding + "swordfish", true}, {"name", padding, true}, {"once", padding, true}} {
+		for place, r := range map[string]*Request{
+			"query": get("/api/notes?" + c.name + "=" + c.value),
+			"form":  post("/api/notes", typeForm, c.name+"="+c.value),
+			"JSON":  inMember(c.name, "", "")(c.value),
+		} {
+			if _, v := same(t, e, c.name+" in "+place, r); v.Refused != c.refused {
+				t.Errorf("%s in %s is refused: %t, want %t", c.name, place, v.Refused, c.refused)
+			}
+		}
+	}
+	file := make([]byte, 700<<10)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(file)
+	upload := inMember("file", "", "")(base64.StdEncoding.EncodeToString(file))
+	if v := e.Inspect(upload, &Settings{Threshold: 5, Limits: DefaultLimits}); v.Refused || v.Engine {
+		t.Errorf("a harmless file has the verdict %+v", v)
+	}
 }
 
 // An operator's file may change rules of the Core Rule Set, although these are read after it.

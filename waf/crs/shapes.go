@@ -241,7 +241,7 @@ const (
 )
 
 // withoutTail shortens a value that ends with a long text in Base64, such as a file in a JSON document. Such a text
-// has no character that an attack needs, so its beginning is enough for the rules, and its size does not matter.
+// has no character that an attack needs, so its beginning is enough for the built-in rules, whatever its size.
 func withoutTail(s string) string {
 	if len(s) <= inspectedOfTail {
 		return s

@@ -104,6 +104,9 @@ func (p Profile) leavesOut(context, id int) bool {
 	return skippedRules[context][id]
 }
 
+// operatorsView has only the operator's rules. It follows the views of the contexts, if there are such rules.
+const operatorsView = numContexts
+
 // views returns the contexts for the prefilter.
 func (p Profile) views() (out []func(id int) bool) {
 	if p.Web || p.Responses || p.Paranoia > 2 {
@@ -111,6 +114,9 @@ func (p Profile) views() (out []func(id int) bool) {
 	}
 	for context := 1; context < numContexts; context++ {
 		out = append(out, func(id int) bool { return p.leavesOut(context, id) })
+	}
+	if len(p.Rules) > 0 {
+		out = append(out, ofRuleSet)
 	}
 	return out
 }

@@ -172,6 +172,12 @@ func (s *Scan) ValueExcept(v Var, key, value string, except []bool) (clear bool)
 	return clear && !slices.ContainsFunc(before, func(links uint64) bool { return links != 0 })
 }
 
+// ValueAgain is ValueExcept for an entry that has been checked in another view. It does not count the entry twice.
+func (s *Scan) ValueAgain(v Var, key, value string, except []bool) (clear bool) {
+	defer copy(s.counts, slices.Clone(s.counts))
+	return s.ValueExcept(v, key, value, except)
+}
+
 // remembered checks a value unless the result is cached.
 func (s *Scan) remembered(c *class, value string, traits trait) (clear bool) {
 	if (!s.inGroup && s.hasClearShape(c, value, traits)) || s.isPlain(c, value, traits) {
