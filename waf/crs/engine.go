@@ -143,12 +143,14 @@ func (in *inspection) giveBody(tx state, r *Request, whole bool) {
 	}
 	all := whole || in.e.prefilter.ArgumentsMatter()
 	for i, a := range args {
-		switch {
-		case !all && !in.keep[i]:
-		case i < p.numAlternatives:
-			tx.AddPathRequestArgument(a.name, a.value) // a collection that the body cannot overwrite
-		default:
-			tx.AddPostRequestArgument(a.name, a.value)
+		if !all && !in.keep[i] {
+			continue
+		}
+		name := strings.Clone(a.name) // each value needs a name at its own address: see begin
+		if i < p.numAlternatives {
+			tx.AddPathRequestArgument(name, a.value) // a collection that the body cannot overwrite
+		} else {
+			tx.AddPostRequestArgument(name, a.value)
 		}
 	}
 }

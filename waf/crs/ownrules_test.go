@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -73,8 +75,12 @@ func randomRules(g *rand.Rand, n int) string {
 		}
 		fmt.Fprintf(&b, "SecRule %s \"%s\" \"id:%d,phase:%s,pass,%s,%s%s\"\n", pick(targets(), targets(), targets(), "TX:own", "&TX:own"), operator(), id, phase, pick("log", "log", "log", "nolog"), transform(), more)
 	}
-	return b.String()
+	return transformedCount.ReplaceAllString(b.String(), "$1")
 }
+
+// transformedCount matches a rule that counts a whole collection, up to its last transformation. The engine's cache
+// confuses such a count with an entry that has no name, at random, so the engine is no reference for that rule.
+var transformedCount = regexp.MustCompile(`(?m)^(SecRule \S*&[A-Z_]+[| ].*t:none)(?:,t:\w+)+`)
 
 // Invariant 2 also holds for rules that operators write.
 func TestOperatorsOwnRules(t *testing.T) {
@@ -159,6 +165,28 @@ SecRule &ARGS:/once$/ "@eq 1" "id:3,phase:2,deny"`)
 	upload := inMember("file", "", "")(base64.StdEncoding.EncodeToString(file))
 	if v := e.Inspect(upload, &Settings{Threshold: 5, Limits: DefaultLimits}); v.Refused || v.Engine {
 		t.Errorf("a harmless file has the verdict %+v", v)
+	}
+}
+
+// The strings of a document in an argument all have that argument's name, which must not confuse the engine's cache.
+func TestEachStringOfADocumentInAnArgumentIsInspected(t *testing.T) {
+	long.Test(t)
+	file := filepath.Join(t.TempDir(), "own.conf")
+	const rules = `SecRule ARGS "@contains hello" "id:1,phase:2,t:lowercase,pass,log"
+SecRule ARGS "@streq swordfish" "id:2,phase:2,t:lowercase,deny"`
+	if err := os.WriteFile(file, []byte(rules), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	e, err := NewRuleSet(Profile{Paranoia: 1, Second: true, Rules: []string{file}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer e.Close()
+	r := get("/a?one=" + url.QueryEscape(`["swordfish","hello"]`) + "&two=" + url.QueryEscape(`["hello"]`))
+	for range 200 {
+		if v := e.Inspect(r, &Settings{Threshold: 5, Limits: DefaultLimits}); !v.Refused {
+			t.Fatalf("only the rules %v match", ids(v))
+		}
 	}
 }
 

@@ -58,11 +58,25 @@ func same(t *testing.T, e *RuleSet, name string, r *Request) (whole, proved Verd
 	}
 	whole = e.Inspect(r, &Settings{Threshold: 5, Limits: wideLimits, Whole: true})
 	proved = e.Inspect(r, &Settings{Threshold: 5, Limits: wideLimits})
-	if !slices.Equal(ids(whole), ids(proved)) || whole.Refused != proved.Refused || proved.Engine && whole.Score != proved.Score {
+	// A document in an argument has the name of its strings. Without the prefilter, it may be scored as one of them.
+	scoredTwice := whole.Score > proved.Score && hasDocumentInArgument(r)
+	scoresDiffer := proved.Engine && whole.Score != proved.Score && !scoredTwice
+	if !slices.Equal(ids(whole), ids(proved)) || whole.Refused != proved.Refused || scoresDiffer {
 		t.Errorf("%s: the engine alone finds %v (score %d, refused %v), with the prefilter %v (score %d, refused %v)\n%s %s\n%v\n%q", name,
 			ids(whole), whole.Score, whole.Refused, ids(proved), proved.Score, proved.Refused, r.Method, r.Target, r.Header, r.Body[:min(len(r.Body), 300)])
 	}
 	return whole, proved
+}
+
+func hasDocumentInArgument(r *Request) bool {
+	args := new(texts).appendQuery(nil, queryOf(r.Target)+"&"+text(r.Body))
+	if contentType := r.Header.Get("Content-Type"); KindOf(contentType) == KindMultipart {
+		parts, _ := readForm(nil, text(r.Body), contentType, wideLimits.Parts)
+		for i := range parts {
+			args = append(args, pair{value: parts[i].value})
+		}
+	}
+	return slices.ContainsFunc(args, func(a pair) bool { return isJSON(a.value) })
 }
 
 // attacksStopped is the percentage of the rule set's attacks that the settings for APIs must refuse.

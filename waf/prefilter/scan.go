@@ -174,7 +174,8 @@ func (s *Scan) ValueExcept(v Var, key, value string, except []bool) (clear bool)
 
 // ValueAgain is ValueExcept for an entry that has been checked in another view. It does not count the entry twice.
 func (s *Scan) ValueAgain(v Var, key, value string, except []bool) (clear bool) {
-	defer copy(s.counts, slices.Clone(s.counts))
+	before := slices.Clone(s.counts)
+	defer copy(s.counts, before)
 	return s.ValueExcept(v, key, value, except)
 }
 
