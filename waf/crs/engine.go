@@ -104,12 +104,28 @@ func (s *RuleSet) begin(r *Request, set *Settings, candidates []bool) state {
 	tx.AddRequestHeader("Host", r.Host)
 	for name, values := range r.Header {
 		for _, v := range values {
-			// The engine caches what it makes of a value under the address of its name and its position, which
-			// changes from rule to rule. It would take one value of a repeated field for another.
-			tx.AddRequestHeader(strings.Clone(name), v)
+			tx.AddRequestHeader(distinct(name), v)
 		}
 	}
+	makeNamesDistinct(tx.Variables().ArgsGet())
+	makeNamesDistinct(tx.Variables().RequestCookies())
 	return tx
+}
+
+// distinct returns a name at an address of its own, even if it is empty. The engine caches what it makes of a value
+// under the address of its name and its position, which changes from rule to rule. It would take one value of a
+// repeated name for another.
+func distinct(name string) string { return strings.Clone(name + " ")[:len(name)] }
+
+// makeNamesDistinct applies [distinct] to what the engine has parsed itself.
+func makeNamesDistinct(c collection.Map) {
+	entries := c.FindAll()
+	for _, e := range entries {
+		c.Remove(e.Key())
+	}
+	for _, e := range entries {
+		c.Add(distinct(e.Key()), e.Value())
+	}
 }
 
 // number returns a variable of a transaction, or 0 if it has none.
@@ -143,14 +159,12 @@ func (in *inspection) giveBody(tx state, r *Request, whole bool) {
 	}
 	all := whole || in.e.prefilter.ArgumentsMatter()
 	for i, a := range args {
-		if !all && !in.keep[i] {
-			continue
-		}
-		name := strings.Clone(a.name) // each value needs a name at its own address: see begin
-		if i < p.numAlternatives {
-			tx.AddPathRequestArgument(name, a.value) // a collection that the body cannot overwrite
-		} else {
-			tx.AddPostRequestArgument(name, a.value)
+		switch {
+		case !all && !in.keep[i]:
+		case i < p.numAlternatives:
+			tx.AddPathRequestArgument(distinct(a.name), a.value) // a collection that the body cannot overwrite
+		default:
+			tx.AddPostRequestArgument(distinct(a.name), a.value)
 		}
 	}
 }
@@ -161,13 +175,13 @@ func (p *parsed) giveParts(vars plugintypes.TransactionVariables) {
 	for i := range p.parts {
 		t := &p.parts[i]
 		for _, line := range t.head {
-			vars.MultipartPartHeaders().Add(t.name, line)
+			vars.MultipartPartHeaders().Add(distinct(t.name), line)
 		}
-		vars.MultipartName().Add(t.name, t.name)
+		vars.MultipartName().Add(distinct(t.name), t.name)
 		if t.filename != "" {
-			vars.MultipartFilename().Add(t.name, t.filename)
-			vars.Files().Add("", t.filename)
-			vars.FilesNames().Add("", t.name)
+			vars.MultipartFilename().Add(distinct(t.name), t.filename)
+			vars.Files().Add(distinct(""), t.filename)
+			vars.FilesNames().Add(distinct(""), t.name)
 		}
 	}
 }

@@ -168,12 +168,12 @@ SecRule &ARGS:/once$/ "@eq 1" "id:3,phase:2,deny"`)
 	}
 }
 
-// The strings of a document in an argument all have that argument's name, which must not confuse the engine's cache.
-func TestEachStringOfADocumentInAnArgumentIsInspected(t *testing.T) {
+// The first rule fills the engine's cache, and the second meets the values in another order.
+func TestEachValueOfARepeatedNameIsInspected(t *testing.T) {
 	long.Test(t)
 	file := filepath.Join(t.TempDir(), "own.conf")
-	const rules = `SecRule ARGS "@contains hello" "id:1,phase:2,t:lowercase,pass,log"
-SecRule ARGS "@streq swordfish" "id:2,phase:2,t:lowercase,deny"`
+	const rules = `SecRule ARGS|REQUEST_COOKIES|MULTIPART_PART_HEADERS "@contains hello" "id:1,phase:2,t:lowercase,pass,log"
+SecRule ARGS|REQUEST_COOKIES|MULTIPART_PART_HEADERS "@endsWith swordfish" "id:2,phase:2,t:lowercase,deny"`
 	if err := os.WriteFile(file, []byte(rules), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -182,10 +182,22 @@ SecRule ARGS "@streq swordfish" "id:2,phase:2,t:lowercase,deny"`
 		t.Fatal(err)
 	}
 	defer e.Close()
-	r := get("/a?one=" + url.QueryEscape(`["swordfish","hello"]`) + "&two=" + url.QueryEscape(`["hello"]`))
-	for range 200 {
-		if v := e.Inspect(r, &Settings{Threshold: 5, Limits: DefaultLimits}); !v.Refused {
-			t.Fatalf("only the rules %v match", ids(v))
+	const nameless, part = "=swordfish&=hello&two=hello", "--X\r\nContent-Disposition: form-data; name="
+	withCookies := get("/a")
+	withCookies.Header.Set("Cookie", "one=swordfish; one=hello; two=hello")
+	for place, r := range map[string]*Request{
+		"document": get("/a?one=" + url.QueryEscape(`["swordfish","hello"]`) + "&two=" + url.QueryEscape(`["hello"]`)),
+		"query":    get("/a?" + nameless),
+		"form":     post("/a", typeForm, nameless),
+		"cookies":  withCookies,
+		"parts": post("/a", "multipart/form-data; boundary=X",
+			part+"\"one\"\r\nContent-Type: a/swordfish\r\n\r\nx\r\n"+part+"\"hello\"\r\n\r\nx\r\n--X--\r\n"),
+	} {
+		for range 200 {
+			if v := e.Inspect(r, &Settings{Threshold: 5, Limits: DefaultLimits}); !slices.Contains(ids(v), 2) {
+				t.Errorf("%s: only the rules %v match", place, ids(v))
+				break
+			}
 		}
 	}
 }

@@ -126,7 +126,7 @@ func (in *inspection) runResponse(a *Response, body string, set *Settings, candi
 	vars := tx.Variables()
 	tx.ProcessRequestHeaders() // prepares the scores
 	for name, value := range a.fields {
-		tx.AddResponseHeader(name, value)
+		tx.AddResponseHeader(distinct(name), value)
 	}
 	v.Engine = true
 	it := tx.ProcessResponseHeaders(a.Status, r.Proto)
