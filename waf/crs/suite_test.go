@@ -3,8 +3,8 @@ package crs
 import (
 	"net/netip"
 	"slices"
-	"sync"
 	"strings"
+	"sync"
 	"testing"
 
 	"sluice/internal/testkit/crssuite"
