@@ -19,7 +19,21 @@ import (
 )
 
 // TestMain checks invariant 6.
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(afterProbes{m}) }
+
+// afterProbes runs the tests, and then gives goroutines time to end. The Shutdown of memberlist does not wait for a
+// probe under way, which ends only with its timeout of up to nine seconds.
+type afterProbes struct{ tests *testing.M }
+
+func (a afterProbes) Run() int {
+	code := a.tests.Run()
+	for began := time.Now(); code == 0 && time.Since(began) < time.Minute; {
+		if goleak.Find() == nil { // it tries for half a second
+			break
+		}
+	}
+	return code
+}
 
 func secretOf(b byte) conf.Secret {
 	key := make([]byte, 32)
