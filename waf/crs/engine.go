@@ -107,25 +107,8 @@ func (s *RuleSet) begin(r *Request, set *Settings, candidates []bool) state {
 			tx.AddRequestHeader(distinct(name), v)
 		}
 	}
-	makeNamesDistinct(tx.Variables().ArgsGet())
-	makeNamesDistinct(tx.Variables().RequestCookies())
+	makeNamesDistinct(tx.Variables().ArgsGet(), tx.Variables().RequestCookies())
 	return tx
-}
-
-// distinct returns a name at an address of its own, even if it is empty. The engine caches what it makes of a value
-// under the address of its name and its position, which changes from rule to rule. It would take one value of a
-// repeated name for another.
-func distinct(name string) string { return strings.Clone(name + " ")[:len(name)] }
-
-// makeNamesDistinct applies [distinct] to what the engine has parsed itself.
-func makeNamesDistinct(c collection.Map) {
-	entries := c.FindAll()
-	for _, e := range entries {
-		c.Remove(e.Key())
-	}
-	for _, e := range entries {
-		c.Add(distinct(e.Key()), e.Value())
-	}
 }
 
 // number returns a variable of a transaction, or 0 if it has none.
@@ -162,9 +145,9 @@ func (in *inspection) giveBody(tx state, r *Request, whole bool) {
 		switch {
 		case !all && !in.keep[i]:
 		case i < p.numAlternatives:
-			tx.AddPathRequestArgument(distinct(a.name), a.value) // a collection that the body cannot overwrite
+			tx.AddPathRequestArgument(a.name, a.value) // a collection that the body cannot overwrite
 		default:
-			tx.AddPostRequestArgument(distinct(a.name), a.value)
+			tx.AddPostRequestArgument(a.name, a.value)
 		}
 	}
 }
@@ -175,13 +158,13 @@ func (p *parsed) giveParts(vars plugintypes.TransactionVariables) {
 	for i := range p.parts {
 		t := &p.parts[i]
 		for _, line := range t.head {
-			vars.MultipartPartHeaders().Add(distinct(t.name), line)
+			vars.MultipartPartHeaders().Add(t.name, line)
 		}
-		vars.MultipartName().Add(distinct(t.name), t.name)
+		vars.MultipartName().Add(t.name, t.name)
 		if t.filename != "" {
-			vars.MultipartFilename().Add(distinct(t.name), t.filename)
-			vars.Files().Add(distinct(""), t.filename)
-			vars.FilesNames().Add(distinct(""), t.name)
+			vars.MultipartFilename().Add(t.name, t.filename)
+			vars.Files().Add("", t.filename)
+			vars.FilesNames().Add("", t.name)
 		}
 	}
 }

@@ -32,6 +32,10 @@ var registerOperators = sync.OnceFunc(func() {
 	plugins.RegisterOperator(sqlOperator, func(plugintypes.OperatorOptions) (plugintypes.Operator, error) {
 		return sqlDetector{}, nil
 	})
+	plugins.RegisterOperator(distinctBodyOperator, func(plugintypes.OperatorOptions) (plugintypes.Operator, error) {
+		return distinctBody{}, nil
+	})
+	plugins.RegisterTransformation(unshared, func(value string) (string, bool, error) { return value, false, nil })
 })
 
 // expressions are those of this package. They are compiled with the first rule set, and not by every command.

@@ -27,7 +27,7 @@ func (in *inspection) dropOverlooked(tx state, it *types.Interruption, v *Verdic
 	if !in.e.byContext || len(tx.MatchedRules()) == 0 {
 		return types.MatchedRule.MatchedDatas
 	}
-	rest := in.contextFilter().remaining
+	rest := in.contextFilter(tx).remaining
 	back := 0
 	for _, m := range tx.MatchedRules() {
 		if !in.e.rules[m.Rule().ID()].finds {
@@ -54,13 +54,19 @@ type contextFilter struct {
 	values  map[pair]uint   // of single arguments
 	cookies map[string]uint // by name
 	xml     uint            // of all texts
+	// originals are the arguments' values by [addressOf], because a match has only the transformed value.
+	originals map[*byte]string
 }
 
-func (in *inspection) contextFilter() contextFilter {
+func (in *inspection) contextFilter(tx state) contextFilter {
 	p := &in.parsed
 	most := len(p.get) + len(p.post)
 	f := contextFilter{in: in, values: make(map[pair]uint, most), cookies: make(map[string]uint)}
 	f.args = make(map[string]struct{ value, name uint }, most)
+	f.originals = make(map[*byte]string)
+	for _, a := range tx.Variables().Args().FindAll() {
+		f.originals[addressOf(a.Key())] = a.Value()
+	}
 	for i := range p.get {
 		f.add(&p.get[i], false)
 	}
@@ -120,10 +126,12 @@ func (f contextFilter) overlooks(rule int, d types.MatchData) bool {
 func (f contextFilter) contextsOf(d types.MatchData) uint {
 	switch d.Variable() {
 	case variables.Args, variables.ArgsGet, variables.ArgsPost, variables.ArgsPath:
-		if contexts := f.values[pair{strings.ToLower(d.Key()), d.Value()}]; contexts != 0 {
+		name := strings.ToLower(d.Key())
+		value, isKnown := f.originals[addressOf(d.Key())]
+		if contexts := f.values[pair{name, value}]; isKnown && contexts != 0 {
 			return contexts
 		}
-		return f.args[strings.ToLower(d.Key())].value // the engine has transformed the value
+		return f.args[name].value // the engine has parsed the value in another way
 	case variables.ArgsNames, variables.ArgsGetNames, variables.ArgsPostNames:
 		return f.args[strings.ToLower(d.Key())].name
 	case variables.RequestCookies:

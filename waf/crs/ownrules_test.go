@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -75,12 +74,8 @@ func randomRules(g *rand.Rand, n int) string {
 		}
 		fmt.Fprintf(&b, "SecRule %s \"%s\" \"id:%d,phase:%s,pass,%s,%s%s\"\n", pick(targets(), targets(), targets(), "TX:own", "&TX:own"), operator(), id, phase, pick("log", "log", "log", "nolog"), transform(), more)
 	}
-	return transformedCount.ReplaceAllString(b.String(), "$1")
+	return b.String()
 }
-
-// transformedCount matches a rule that counts a whole collection, up to its last transformation. The engine's cache
-// confuses such a count with an entry that has no name, at random, so the engine is no reference for that rule.
-var transformedCount = regexp.MustCompile(`(?m)^(SecRule \S*&[A-Z_]+[| ].*t:none)(?:,t:\w+)+`)
 
 // Invariant 2 also holds for rules that operators write.
 func TestOperatorsOwnRules(t *testing.T) {
@@ -172,8 +167,8 @@ SecRule &ARGS:/once$/ "@eq 1" "id:3,phase:2,deny"`)
 func TestEachValueOfARepeatedNameIsInspected(t *testing.T) {
 	long.Test(t)
 	file := filepath.Join(t.TempDir(), "own.conf")
-	const rules = `SecRule ARGS|REQUEST_COOKIES|MULTIPART_PART_HEADERS "@contains hello" "id:1,phase:2,t:lowercase,pass,log"
-SecRule ARGS|REQUEST_COOKIES|MULTIPART_PART_HEADERS "@endsWith swordfish" "id:2,phase:2,t:lowercase,deny"`
+	const rules = `SecRule ARGS|REQUEST_COOKIES|MULTIPART_PART_HEADERS|XML "@contains hello" "id:1,phase:2,t:lowercase,pass,log"
+SecRule ARGS|REQUEST_COOKIES|MULTIPART_PART_HEADERS|XML "@endsWith swordfish" "id:2,phase:2,t:lowercase,deny"`
 	if err := os.WriteFile(file, []byte(rules), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -183,6 +178,7 @@ SecRule ARGS|REQUEST_COOKIES|MULTIPART_PART_HEADERS "@endsWith swordfish" "id:2,
 	}
 	defer e.Close()
 	const nameless, part = "=swordfish&=hello&two=hello", "--X\r\nContent-Disposition: form-data; name="
+	const parts = part + "\"one\"\r\nContent-Type: a/swordfish\r\n\r\nx\r\n" + part + "\"hello\"\r\n\r\nx\r\n--X--\r\n"
 	withCookies := get("/a")
 	withCookies.Header.Set("Cookie", "one=swordfish; one=hello; two=hello")
 	for place, r := range map[string]*Request{
@@ -190,15 +186,37 @@ SecRule ARGS|REQUEST_COOKIES|MULTIPART_PART_HEADERS "@endsWith swordfish" "id:2,
 		"query":    get("/a?" + nameless),
 		"form":     post("/a", typeForm, nameless),
 		"cookies":  withCookies,
-		"parts": post("/a", "multipart/form-data; boundary=X",
-			part+"\"one\"\r\nContent-Type: a/swordfish\r\n\r\nx\r\n"+part+"\"hello\"\r\n\r\nx\r\n--X--\r\n"),
+		"parts":    post("/a", "multipart/form-data; boundary=X", parts),
+		"preamble": post("/a", "multipart/form-data; boundary=X", "preamble\r\n"+parts),
+		"XML":      post("/a", "application/xml", `<a b="hello"><c>swordfish</c><c>hello</c></a>`),
 	} {
-		for range 200 {
-			if v := e.Inspect(r, &Settings{Threshold: 5, Limits: DefaultLimits}); !slices.Contains(ids(v), 2) {
-				t.Errorf("%s: only the rules %v match", place, ids(v))
+		for i := range 400 {
+			set := &Settings{Threshold: 5, Limits: DefaultLimits, Whole: i%2 == 0}
+			if v := e.Inspect(r, set); !slices.Contains(ids(v), 2) {
+				t.Errorf("%s (whole: %t): only the rules %v match", place, set.Whole, ids(v))
 				break
 			}
 		}
+	}
+}
+
+// In each pair of rules, the first fills the engine's cache with another value than the second must see.
+func TestCountsAndMatchesAreTransformedAnew(t *testing.T) {
+	long.Test(t)
+	e, err := withRules(t, `SecRule &ARGS "@eq 2" "id:1,phase:2,t:trim,pass,log"
+SecRule &ARGS|!ARGS:one "@eq 1" "id:2,phase:2,t:trim,pass,log"
+SecRule ARGS:one "@rx ." "id:3,phase:2,pass,log,chain"
+  SecRule MATCHED_VAR "@streq hello" "t:lowercase"
+SecRule ARGS:two "@rx ." "id:4,phase:2,pass,log,chain"
+  SecRule MATCHED_VAR "@streq swordfish" "t:lowercase"
+SecRule ARGS:two "@rx ." "id:5,phase:2,pass,log,chain"
+  SecRule MATCHED_VAR "@streq hello" "t:lowercase"`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, v := same(t, e, "two arguments", get("/a?one=HELLO&two=SWORDFISH"))
+	if want := []int{1, 2, 3, 4}; !slices.Equal(ids(v), want) {
+		t.Errorf("the rules %v match, want %v", ids(v), want)
 	}
 }
 

@@ -200,7 +200,11 @@ func (p Profile) load() (*loaded, error) {
 			last = fmt.Appendf(last, "SecRuleRemoveById %d\n", r.ID)
 		}
 	}
+	rewritten := unsharedConditions(l.rules)
 	for name, ds := range byFile {
+		for i, d := range ds {
+			ds[i].Raw = cmp.Or(rewritten[place{d.File, d.Line}], d.Raw)
+		}
 		if slices.Contains(p.Rules, name) {
 			l.root[name] = textOf(ds)
 		} else {

@@ -98,12 +98,12 @@ func (p Profile) build(text *loaded) (_ *RuleSet, err error) {
 
 // buildEngine builds the engine, and returns the ids of its rules in order.
 func (s *RuleSet) buildEngine(text *loaded) (ids []int, err error) {
-	cfg := coraza.NewWAFConfig().WithRootFS(text.root)
+	cfg := coraza.NewWAFConfig().WithRootFS(text.root).WithDirectives(distinctBodyRule)
 	for _, name := range text.files {
 		cfg = cfg.WithDirectivesFromFile(name)
 	}
 	cfg = experimental.WAFConfigWithRuleObserver(cfg, func(r types.RuleMetadata) {
-		if r.SecMark() == "" {
+		if r.ID() != 0 { // markers and distinctBodyRule have none
 			ids = append(ids, r.ID())
 		}
 	})

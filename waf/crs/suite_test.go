@@ -3,7 +3,6 @@ package crs
 import (
 	"net/netip"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 
@@ -61,35 +60,11 @@ func same(t *testing.T, e *RuleSet, name string, r *Request) (whole, proved Verd
 	proved = e.Inspect(r, &Settings{Threshold: 5, Limits: wideLimits})
 	agree := slices.Equal(ids(whole), ids(proved)) && whole.Refused == proved.Refused &&
 		(!proved.Engine || whole.Score == proved.Score)
-	if !agree && !differByContext(e, r, whole, proved) {
+	if !agree {
 		t.Errorf("%s: the engine alone finds %v (score %d, refused %v), with the prefilter %v (score %d, refused %v)\n%s %s\n%v\n%q", name,
 			ids(whole), whole.Score, whole.Refused, ids(proved), proved.Score, proved.Refused, r.Method, r.Target, r.Header, r.Body[:min(len(r.Body), 300)])
 	}
 	return whole, proved
-}
-
-// differByContext reports whether the engine alone finds more only because it cannot tell the context of a match. It
-// reports a transformed value under its name, so it also counts a rule that applies only to another value of that name.
-func differByContext(e *RuleSet, r *Request, whole, proved Verdict) bool {
-	if !e.byContext || whole.Score <= proved.Score {
-		return false
-	}
-	in := &inspection{e: e, scan: e.prefilter.NewScan()}
-	in.inspect(r, &Settings{Threshold: 5, Limits: wideLimits, Whole: true})
-	args := in.contextFilter().args
-	isDoubtful := func(f Finding) bool {
-		leftOut := map[bool]bool{}
-		for context := range numContexts {
-			if args[strings.ToLower(f.Argument)].value>>context&1 != 0 {
-				leftOut[e.profile.leavesOut(context, f.Rule)] = true
-			}
-		}
-		return leftOut[true] && leftOut[false]
-	}
-	isMissed := func(f Finding) bool { return !slices.Contains(ids(proved), f.Rule) && !isDoubtful(f) }
-	isInvented := func(f Finding) bool { return !slices.Contains(ids(whole), f.Rule) }
-	return slices.ContainsFunc(whole.Findings, isDoubtful) &&
-		!slices.ContainsFunc(whole.Findings, isMissed) && !slices.ContainsFunc(proved.Findings, isInvented)
 }
 
 // attacksStopped is the percentage of the rule set's attacks that the settings for APIs must refuse.

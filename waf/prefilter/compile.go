@@ -196,7 +196,7 @@ func (c *compiler) link(index int, l *seclang.Rule) (n uint16, setters []int, er
 	for _, t := range include {
 		target := linkTarget{link: n, target: t}
 		for _, v := range variables[t.Name] {
-			if t.Name != "XML" || (t.Key == "/*") == (v == XMLText) {
+			if t.Name != "XML" || t.Key == "" || (t.Key == "/*") == (v == XMLText) {
 				target.vars |= 1 << v
 			}
 		}
