@@ -112,7 +112,11 @@ func amend(rules []*seclang.Rule, list []amendment, removed map[int]bool) string
 	return out.String()
 }
 
-// textOf returns the text of directives in which all keep the numbers of their lines.
+// removalFromZero matches an action that removes a range of rules which begins at 0. For the engine, that is the id of
+// all markers. Without them the first skipAfter would skip all rules, so such a range begins at 1 instead.
+var removalFromZero = expression(`(?i)(ctl\s*:\s*'?ruleRemoveById=)0+-`)
+
+// textOf returns the text of an operator's directives in which all keep the numbers of their lines.
 func textOf(ds []seclang.Directive) string {
 	var b strings.Builder
 	line := 1
@@ -120,7 +124,7 @@ func textOf(ds []seclang.Directive) string {
 		for ; line < d.Line; line++ {
 			b.WriteByte('\n')
 		}
-		b.WriteString(d.Raw)
+		b.WriteString(removalFromZero().ReplaceAllString(d.Raw, "${1}1-"))
 	}
 	return b.String() + "\n"
 }

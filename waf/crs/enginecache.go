@@ -36,7 +36,7 @@ func makeNamesDistinct(collections ...collection.Map) {
 }
 
 // distinctBodyRule comes before all other rules, because only a rule can run between the engine's parser of bodies and
-// the rules for them. It never matches, and it has no id by which it could be removed.
+// the rules for them. It never matches, and it has no id that an operator's rule could share.
 const (
 	distinctBodyOperator = "distinctBody"
 	distinctBodyRule     = `SecRule REQUEST_METHOD "@` + distinctBodyOperator + `" "phase:2,pass,nolog"`

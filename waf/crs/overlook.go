@@ -101,12 +101,21 @@ func (f contextFilter) remaining(m types.MatchedRule) []types.MatchData {
 	if !slices.ContainsFunc(all, overlooked) {
 		return all
 	}
-	out := slices.DeleteFunc(slices.Clone(all), overlooked)
-	if !slices.ContainsFunc(out, func(d types.MatchData) bool { return d.ChainLevel() == 0 }) {
-		return nil // the chained rules depend on matches of the first
+	var out []types.MatchData
+	dropped := make(map[pair]int) // as a chained rule finds them in MATCHED_VARS
+	levels := 0                   // how many rules of the chain, from the first, still have a match
+	for _, d := range all {
+		switch asMatched := (pair{d.Key(), d.Value()}); {
+		case d.ChainLevel() == 0 && overlooked(d):
+			dropped[pair{strings.TrimSuffix(d.Variable().Name()+":"+d.Key(), ":"), d.Value()}]++
+		case d.Variable() == variables.MatchedVars && dropped[asMatched] > 0:
+			dropped[asMatched]--
+		case d.ChainLevel() <= levels:
+			out, levels = append(out, d), d.ChainLevel()+1
+		}
 	}
-	if slices.ContainsFunc(all, func(d types.MatchData) bool { return d.ChainLevel() > 0 }) {
-		return all // it is unknown which matches of the chain belong together
+	if levels <= all[len(all)-1].ChainLevel() {
+		return nil
 	}
 	return out
 }

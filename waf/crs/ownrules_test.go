@@ -230,6 +230,7 @@ func TestOperatorsAmendRules(t *testing.T) {
 		{"", true, false},
 		{"SecRuleRemoveById 930130", false, false},
 		{"SecRuleRemoveById 930100 930120-930130", false, false},
+		{`SecAction "id:100,phase:1,pass,nolog,ctl:ruleRemoveById=0-99"`, true, false},
 		{"SecRuleRemoveByTag attack-lfi", false, false},
 		{`SecRuleRemoveByMsg "Restricted File Access Attempt"`, false, false},
 		{`SecRuleUpdateTargetById 930130 "!REQUEST_FILENAME"`, false, false},

@@ -2,6 +2,7 @@ package crs
 
 import (
 	"net/netip"
+	"net/url"
 	"slices"
 	"sync"
 	"testing"
@@ -65,6 +66,16 @@ func same(t *testing.T, e *RuleSet, name string, r *Request) (whole, proved Verd
 			ids(whole), whole.Score, whole.Refused, ids(proved), proved.Score, proved.Refused, r.Method, r.Target, r.Header, r.Body[:min(len(r.Body), 300)])
 	}
 	return whole, proved
+}
+
+// A document in an argument and the strings in it have one name, but other contexts.
+func TestAChainCountsOnlyValuesToWhichItApplies(t *testing.T) {
+	long.Test(t)
+	r := post("/api/echo", typeForm, "q="+url.QueryEscape(`{"test": "java.lang.ProcessBuilder"}`))
+	_, v := same(t, ruleSetOf(t, Profile{Paranoia: 1, Second: true}), "a document in a form", r)
+	if !v.Refused || !slices.Contains(ids(v), 944110) {
+		t.Errorf("the verdict is %+v, want a refusal with the chain 944110", v)
+	}
 }
 
 // attacksStopped is the percentage of the rule set's attacks that the settings for APIs must refuse.
