@@ -76,7 +76,7 @@ func DecideDuring(w World, changes []Change, r Request, c Caller) []Verdict {
 		}
 	}
 	verdicts := slices.Concat(inOrder, reject("a change waits"))
-	for _, mixture := range mixtures {
+	for _, mixture := range slices.Concat(mixtures, whileWaiting(w, changes)) {
 		for _, v := range Decide(mixture, r, c) {
 			if slices.ContainsFunc(inOrder, func(allowed Verdict) bool { return allowed.Service == v.Service }) {
 				verdicts = append(verdicts, v)
@@ -84,4 +84,17 @@ func DecideDuring(w World, changes []Change, r Request, c Caller) []Verdict {
 		}
 	}
 	return verdicts
+}
+
+// whileWaiting returns the worlds in which the first changes apply, and the next ones wait. Of those, only the access
+// restrictions of policies apply: callers must pass both the old and the new ones.
+func whileWaiting(w World, changes []Change) (worlds []World) {
+	for applied := range changes {
+		for arrived := applied + 1; arrived <= len(changes); arrived++ {
+			served := After(w, changes[:applied]...)
+			served.next = new(After(w, changes[:arrived]...))
+			worlds = append(worlds, served)
+		}
+	}
+	return worlds
 }

@@ -186,5 +186,9 @@ func (a attached) decide(w World, r Request, c Caller) []Verdict {
 	if w.File.ShopEverywhere {
 		d.login = Shop
 	}
-	return decideByPolicies(d, guardsOf(policies), r, c)
+	guards := guardsOf(policies)
+	if w.next != nil {
+		guards = append(guards, restrictionsOf(guardsOf(policiesOf(*w.next, a)))...)
+	}
+	return decideByPolicies(d, guards, r, c)
 }

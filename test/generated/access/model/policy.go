@@ -56,6 +56,15 @@ func guardsOf(byTarget [][]Object) (guards []Guard) {
 	return append(guards, defaultsOf(byTarget))
 }
 
+// restrictionsOf returns what applies of guards while their change waits.
+func restrictionsOf(guards []Guard) (restrictions []Guard) {
+	for _, g := range guards {
+		g.Auth, g.CORS, g.TokenFrom = authOf(guards), nil, nil
+		restrictions = append(restrictions, g)
+	}
+	return restrictions
+}
+
 var strictness = []string{"none", "optional", "required"}
 
 // authOf returns the strictest auth of the guards. Without one, conditions for callers require a credential.

@@ -4,6 +4,8 @@ package model
 type World struct {
 	File    File     `json:"file"`
 	Objects []Object `json:"objects,omitempty"`
+
+	next *World // after the changes that wait; nil: none waits
 }
 
 // File is the part of sluice.yaml that differs between cases.
