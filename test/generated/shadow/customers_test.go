@@ -47,6 +47,8 @@ func generateCustomers(r *rand.Rand) (all []*customer) {
 				// After the rejection of a costly request, the remaining number is approximate for a moment.
 				c.paths = []string{"/items", "/items", "/items?status=404", "/export", "/free"}
 			case roomy:
+				// Without an authority, a node may show only its part of a sixth, which must still be a large number.
+				c.enforced = []string{"requests: 10000000, per: 50m"}
 				// With a second large limit, approximate numbers would decide which one the headers show.
 				c.shadows = append(c.shadows, "name: trial-ai, budget: 10, unit: points, per: month")
 				c.paths = append(c.paths, "/export", "/chat", "/items?status=500")
