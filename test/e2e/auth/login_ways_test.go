@@ -116,9 +116,9 @@ func TestALogInHasNoDeadEnds(t *testing.T) {
 	if out, code := cli.Combined(t, "tenant", "suspend", "globex", "--reason", "unpaid", "-c", g.Config); code != 0 {
 		t.Fatal(out)
 	}
-	testkit.Await(t, "the suspension is in force", func() bool {
+	testkit.Await(t, "the suspension has ended the session", func() bool {
 		response, err := bob.client.Get(g.URL + "/wiki/start")
-		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusForbidden
+		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusUnauthorized
 	})
 	links = append(links, newVisitor(t, g.URL, "bob").open("/orders", 403, "/oauth2/callback"))
 	for i, link := range links {
