@@ -22,7 +22,7 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(afterProbes{m}) }
 
 // afterProbes runs the tests, and then gives goroutines time to end. The Shutdown of memberlist does not wait for a
-// probe under way, which ends only with its timeout of up to nine seconds.
+// running probe, which ends only with its timeout of up to nine seconds.
 type afterProbes struct{ tests *testing.M }
 
 func (a afterProbes) Run() int {

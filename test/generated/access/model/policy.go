@@ -59,7 +59,9 @@ func guardsOf(byTarget [][]Object) (guards []Guard) {
 // restrictionsOf returns what applies of guards while their change waits.
 func restrictionsOf(guards []Guard) (restrictions []Guard) {
 	for _, g := range guards {
-		g.Auth, g.CORS, g.TokenFrom = authOf(guards), nil, nil
+		g.Auth = authOf(guards)
+		g.CORS = nil
+		g.TokenFrom = nil
 		restrictions = append(restrictions, g)
 	}
 	return restrictions
