@@ -11,14 +11,15 @@ const maxNested = 3
 
 // jsonState is the state of the JSON reader between two pieces.
 type jsonState struct {
-	stack    []byte // open { and [
-	key      bool   // the next string is a key
-	verdict  verdict
-	pair     verdict // for the value in {"name": "password", "value": …}
-	dropping int     // depth of the container that is being removed; 0: none
-	nested   int     // how many JSON strings this document is within
-	name     [16]byte
-	nameLen  int
+	stack     []byte // open { and [
+	key       bool   // the next string is a key
+	verdict   verdict
+	pair      verdict // for the value in {"name": "password", "value": …}
+	dropping  int     // depth of the container that is being removed; 0: none
+	nested    int     // how many JSON strings this document is within
+	hasErrors bool    // the document lists validation errors
+	name      [16]byte
+	nameLen   int
 }
 
 // stepJSON appends the complete units of src, redacted, and returns their length. final means that nothing
@@ -33,6 +34,9 @@ func (s *Stream) stepJSON(dst, src []byte, final bool) ([]byte, int) {
 			partsOfName := j.verdict == anyName && c == '{' // {"name": {"first": …}}
 			if j.dropping == 0 && (j.verdict.isSecret() || partsOfName) && s.r.on.has(Field) {
 				j.dropping = len(j.stack) + 1
+			}
+			if c == '[' && listsErrors(j.name[:j.nameLen]) {
+				j.hasErrors = true
 			}
 			j.stack = append(j.stack, c)
 			j.key = c == '{'
@@ -171,6 +175,9 @@ func (s *Stream) jsonString(dst, raw []byte) []byte {
 		}
 		if string(j.name[:j.nameLen]) == "value" && j.pair != unknown {
 			j.verdict = j.pair
+		}
+		if j.hasErrors && string(text) == "input" {
+			j.verdict = secret
 		}
 		return s.quoted(dst, raw, text, d, unknown)
 	}

@@ -151,7 +151,8 @@ type scanCache struct {
 	callerEnd   int // end of subject=ID or tenant=ID
 	randomFrom  int
 	randomEnd   int
-	randomSeen  int // end of the text that was searched for random texts
+	randomSeen  int  // end of the text that was searched for random texts
+	hasErrors   bool // the text lists validation errors
 }
 
 // run returns the end of the run of characters of these classes around src[i]; known caches the end of the
@@ -300,6 +301,9 @@ func (r *Redactor) named(src []byte, i, word int, on kinds, known *scanCache) (n
 	enabled := on.has(Field) || on.has(Password)
 	if sep == 0 || at >= len(src) || !enabled {
 		return none
+	}
+	if m := printedInput(src, i, word, known); m.found() && on.has(Field) {
+		return m
 	}
 	name := src[i:word]
 	v := r.names.of(name)
