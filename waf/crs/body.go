@@ -165,7 +165,7 @@ func (in *inspection) readText(body, media string, limits *Limits) (x limitName,
 	switch {
 	case !isTextType(media) && (strings.IndexByte(body, 0) >= 0 || !utf8.ValidString(body)): // not a text
 		return "", true
-	case isJSON(strings.TrimSpace(body)): // alternativeParsings lists it
+	case in.e.profile.Second && isJSON(strings.TrimSpace(body)): // alternativeParsings lists it
 	case strings.Contains(media, "json"):
 		if x := in.readDocuments(strings.Lines(strings.ReplaceAll(body, recordSeparator, " ")), limits); x != "" {
 			return x, true

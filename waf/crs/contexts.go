@@ -6,7 +6,10 @@ import (
 
 // The Core Rule Set was made for web sites, whose parameters become pages, paths and statements. Services of an API
 // receive data: names of files, prose, source code, HTML. So a profile without Web selects the rules for each
-// argument by its context. skipped.go tells which rules are left out and why. The contexts are:
+// argument by its context. skipped.go tells which rules are left out and why.
+//
+// The sender chooses the shape of a value. So a shape alone never leads to fewer rules than those of inText, unless it
+// cannot hold an attack. Only a field's name, the OpenAPI document or the operator may relax more.
 
 const (
 	inFull           = iota // all rules apply
@@ -21,7 +24,8 @@ const (
 	inLabel                 // a name with a remark: Sleep (hours)
 	inReturn                // a string of JSON with an address to which a browser is redirected
 	inText                  // a text of many words
-	inCode                  // a program, a query or a file in a string of JSON
+	inCode                  // a program or a file, under a name that says so
+	inSearch                // the same, under a name that ordinary search fields have too, or as a name
 	inStatement             // a text in a query language, for a service that runs it
 	inSecret                // a password
 	inDocument              // JSON in a query or a form; its strings are checked separately, too
@@ -49,8 +53,12 @@ func (s *setting) contextOf(a *pair, data bool) int {
 		return inStatement
 	case data && isOfPackage(a.name):
 		return contextInPackage(a.name)
-	case isPicture(a.value), s.file && a.name == "body":
+	case s.file && a.name == "body", data && codeNames.has(name) && isProgram(a.value) && meaning != meansSeries:
 		return inCode
+	case breaksOut(a.value):
+		return widestContext(a, data)
+	case isPicture(a.value):
+		return inText
 	case meaning == meansSeries:
 		return inQuery
 	case isIdentifier(a, name):
@@ -76,19 +84,17 @@ func widestContext(a *pair, data bool) int {
 
 // contextOfMember returns the context of a string of JSON.
 func contextOfMember(name, value string) int {
-	isText := reads(value, manyWords)
 	switch {
-	case isYAML(value), isText && hasCodeBlock(value), codeNames.has(name) && isProgram(value),
-		name == "query" && isGraphQL(value):
-		return inCode
-	case isText, isPassage(value), isMarkdown(value), isSentence(value), isStatement(value) && !isNameName(name):
+	case searchNames.has(name) && isProgram(value), name == "query" && isGraphQL(value):
+		return inSearch
+	case reads(value, manyWords), isPassage(value), isMarkdown(value), isSentence(value), isStatement(value) && !isNameName(name):
 		return inText
 	case isRedirect(name):
 		return inReturn
 	case isToken(value):
 		return inToken
 	case isName(value), isFormula(value), isArithmetic(value),
-		(queryNames.has(name) || codeNames.has(name)) && isFilterExpression(value):
+		(queryNames.has(name) || searchNames.has(name) || codeNames.has(name)) && isFilterExpression(value):
 		return inQuery
 	case isLabel(value):
 		return inLabel
@@ -144,15 +150,13 @@ func contextOfParameter(name string, a *pair, data bool) int {
 // contextOfName returns the context of an argument's name.
 func contextOfName(a *pair, data bool) int {
 	name := a.name
-	if len(name) > 1 && (name[0] == '{' || name[0] == '[') {
-		return inCode // JSON sent as a form; alternativeParsings lists its content
-	}
-	if data && isOfPackage(name) {
-		return inCode
+	isDocument := len(name) > 1 && (name[0] == '{' || name[0] == '[') // alternativeParsings lists its content
+	if (isDocument || (data && isOfPackage(name))) && !breaksOut(name) {
+		return inSearch
 	}
 	if len(name) > 2*manyWords && mayHaveWords(name) { // curl -d calls any text a form, such as the lines of InfluxDB
 		linesOfWords := strings.Contains(name, "\n") && strings.Count(name, " ") > 1
-		if linesOfWords || reads(name, manyWords) {
+		if (linesOfWords || reads(name, manyWords)) && !breaksOut(name) {
 			return inText
 		}
 	}
@@ -232,8 +236,10 @@ func lastName(name string) string {
 var (
 	// queryNames are names of arguments with conditions and statements that a service runs.
 	queryNames = set("jql cql cql_filter soql sosl nrql kql promql logql rsql fiql sql rawsql")
+	// searchNames are names of members that contain programs or queries for some services, and a few words for others.
+	searchNames = set("query filter where source")
 	// codeNames are names of members that contain programs or queries.
-	codeNames = set("query filter where predicate formula condition code source source_code script expr expression statement command cmd patch diff readme")
+	codeNames = set("predicate formula condition code source_code script expr expression statement command cmd patch diff readme")
 	isFilter  = set("filters where selector")
 	// isReturn are names of arguments with the next address of a browser, beside those that contain redirect or
 	// return.

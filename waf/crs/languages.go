@@ -26,7 +26,7 @@ var statements = set("select insert update delete create alter drop with merge e
 // isScript is isStatement for a place where one is expected. It knows more beginnings, which other values have, too.
 func isScript(s string) bool { return isStatement(s) || script().MatchString(s) }
 
-var script = expression(`(?is)^(?:[\s(]|/\*[^!].*?\*/)*` +
+var script = expression(`(?is)^(?:[\s(]|--[^\n]*\n|/\*[^!].*?\*/)*` +
 	`(?:select|with|values|call|exec|execute|begin|declare|use|set|pragma|copy|desc|kill|replace|analyze|vacuum)[\s(;*]`)
 
 // isSelect reports whether a value is a complete SQL query. An injection is not one, because it must first end the

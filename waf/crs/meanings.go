@@ -89,18 +89,15 @@ func (s *setting) meaningOf(name, value string) meaning {
 		}
 	case s.sql && (carriesQuery(name) || isScript(value)):
 		return meansQuery
-	case s.mayCarryStatement(name) && isScript(value):
-		return meansQuery // an injection is no statement, because it must first end what stands before it
+	case sqlNames.has(name) && isScript(value):
+		return meansQuery
+	case s.queries && carriesQuery(name) && isScript(value) && !endsString(value, "'") && !endsString(value, `"`):
+		return meansQuery // such a path may also be that of an ordinary search, which puts the value into a string
 	case s.expected && carriesQuery(name) && !strings.Contains(value, "'"),
 		(s.expected || carriesQuery(name)) && isSeriesQuery(value):
 		return meansSeries
 	}
 	return meansAnything
-}
-
-// mayCarryStatement reports whether an argument has a name under which services take statements of SQL.
-func (s *setting) mayCarryStatement(name string) bool {
-	return sqlNames.has(name) || (s.queries && carriesQuery(name))
 }
 
 // isSecretName reports whether a name is that of a password: new_password, passwordConfirmation, client_secret. The

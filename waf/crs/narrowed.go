@@ -15,8 +15,17 @@ var narrowings = []struct{ file, old, with string }{
 	{"933-APPLICATION-ATTACK-PHP", `mtp(?:_port)?`, `mtp_port`},
 	{"933-APPLICATION-ATTACK-PHP", `ser_(?:agent|`, `ser_(?:`},
 	{"933-APPLICATION-ATTACK-PHP", `[\s\x0b]*=[^=]"`, `[\s\x0b]*=[^=]|` + phpWordSetting + `"`},
-	// 942160: sleep() without an argument is the name of a function.
-	{"942-APPLICATION-ATTACK-SQLI", `(?i:sleep\s*?\(.*?\)|`, `(?i:sleep\s*?\(\s*[^\s)].*?\)|`},
+	// 942160: sleep() without an argument is the name of a function. Only Oracle has it in a module, as in time.sleep.
+	{
+		"942-APPLICATION-ATTACK-SQLI",
+		`(?i:sleep\s*?\(.*?\)|`, `(?i:(?:^|[^.]|(?:[^a-z]|_lock|_session|_drs|_restore)\.)sleep\s*?\(\s*[^\s)].*?\)|`,
+	},
+	// 942170: in most programs, a line that begins with "if (" follows a semicolon.
+	{
+		"942-APPLICATION-ATTACK-SQLI",
+		`(?:select|;)[\s\x0b]+(?:benchmark|if|sleep)`,
+		`(?:(?:select|;)[\s\x0b]+(?:benchmark|sleep)|(?:select[\s\x0b]+|;[\t ]+)if)`,
+	},
 	// 942240: ALTER is a whole word; "alternate character set" is no statement.
 	{"942-APPLICATION-ATTACK-SQLI", `(?i)alter[\s\x0b]*?[0-9A-Z_a-z]+`, `(?i)alter[\s\x0b]+[0-9A-Z_a-z]+`},
 	// 942550: backticks mark code in texts. No database takes them for the quotes of a JSON literal.

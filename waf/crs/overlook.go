@@ -18,6 +18,9 @@ func (in *inspection) contextOfText(i int) int {
 	if in.setting.meaningOf(strings.ToLower(doc.elements[i]), doc.texts[i]) == meansSecret {
 		return inSecret
 	}
+	if breaksOut(doc.texts[i]) {
+		return inValue
+	}
 	return contextOfMember("", doc.texts[i])
 }
 

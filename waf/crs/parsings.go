@@ -43,12 +43,12 @@ func (p *parsed) alternativeParsings(out []pair, r *Request, limits *Limits, tex
 		}
 	}
 	from := len(out)
-	out = p.texts.appendInner(out, p.get, limits)
+	out = appendInner(out, p.get, limits.Arguments)
 	if p.kind == KindForm && hasInner(text(r.Body)) {
-		out = p.texts.appendInner(out, p.texts.appendQuery(nil, text(r.Body)), limits)
+		out = appendInner(out, p.texts.appendQuery(nil, text(r.Body)), limits.Arguments)
 	}
 	for i := range p.parts {
-		out = p.texts.appendInner(out, []pair{{p.parts[i].name, p.parts[i].value}}, limits)
+		out = appendInner(out, []pair{{p.parts[i].name, p.parts[i].value}}, limits.Arguments)
 	}
 	p.data = append(p.data, span{from, len(out)})
 	if len(r.Body) == 0 || p.kind == KindJSON {
@@ -108,22 +108,24 @@ func hasInner(form string) bool {
 	return slices.ContainsFunc([]string{"=%7B", "=%7b", "=%5B", "=%5b", "={", "=["}, has)
 }
 
-// appendInner appends the strings of JSON documents in arguments, under the arguments' names: payload={"text":…}.
-func (t *texts) appendInner(out []pair, args []pair, limits *Limits) []pair {
-	for i := range args {
-		a := &args[i]
+// appendInner appends the strings of JSON documents in arguments, under the arguments' names: payload={"text":…}. It
+// reads them at any depth. The name of a member counts as a string if it can end a string or begin a tag.
+func appendInner(out []pair, args []pair, most int) []pair {
+	for _, a := range args {
 		if !isJSON(a.value) {
 			continue
 		}
-		if _, deep := measureJSON([]byte(a.value), limits.Depth, true); deep != nil {
-			continue
-		}
-		inner, _, _ := t.flattenJSON(nil, a.value, limits, true)
-		for _, one := range inner {
-			if len(out) > limits.Arguments {
-				return out
+		for f := (flattener{rest: a.value}); len(out) <= most; {
+			begin := strings.IndexByte(f.rest, '"')
+			if begin < 0 {
+				break
 			}
-			out = append(out, pair{a.name, one.value})
+			f.rest = f.rest[begin:]
+			s := f.readString()
+			isName := strings.HasPrefix(strings.TrimSpace(f.rest), ":")
+			if !isName || strings.ContainsAny(s, `'"<`) {
+				out = append(out, pair{a.name, s})
+			}
 		}
 	}
 	return out

@@ -36,32 +36,8 @@ func isFormula(s string) bool { return len(s) > 3 && s[0] == '=' && formula().Ma
 
 var formula = expression(`^=[A-Z][A-Z0-9.]*\((?:[^"'|\\]|"[^"'|\\]*")*\)$`)
 
-// isYAML reports whether a value is a YAML document, by its first line.
-func isYAML(s string) bool { return strings.HasPrefix(s, "---\n") || strings.HasPrefix(s, "---\r\n") }
-
-// hasCodeBlock reports whether a text has a fenced block of Markdown, and no HTML outside of such blocks. A page shows
-// what is inside as text.
-func hasCodeBlock(s string) (has bool) {
-	for {
-		prose, rest, _ := strings.Cut(s, "```")
-		_, after, closed := strings.Cut(rest, "\n```")
-		if !closed {
-			return has && !openTag().MatchString(s)
-		}
-		if openTag().MatchString(prose) {
-			return false
-		}
-		s, has = after, true
-	}
-}
-
-var openTag = expression(`<[A-Za-z]+[\s/>]`)
-
-// isPicture reports whether a value is a picture as an address, in Base64 or in SVG.
-func isPicture(s string) bool {
-	rest, is := strings.CutPrefix(s, "data:image/")
-	return is && (strings.HasPrefix(rest, "svg") || !strings.ContainsAny(rest, "<'\""))
-}
+// isPicture reports whether a value begins as the address that contains a picture does (RFC 2397).
+func isPicture(s string) bool { return strings.HasPrefix(s, "data:image/") }
 
 // isProgram reports whether a value has the size of a program: several lines, a line with blocks, or a long one.
 func isProgram(s string) bool {
@@ -79,10 +55,13 @@ func isPassage(s string) bool {
 }
 
 // isMarkdown reports whether a value begins as a heading, an item of a list or an example does in Markdown or
-// reStructuredText. An injection begins with the end of a value.
+// reStructuredText, or has the fence of a code block.
 func isMarkdown(s string) bool {
 	if len(s) < 4 {
 		return false
+	}
+	if strings.Contains(s, "\n```") {
+		return true
 	}
 	if strings.HasSuffix(s, "---") || strings.HasSuffix(s, "===") {
 		return len(s) <= longestLine && underlined().MatchString(s)
@@ -246,9 +225,9 @@ func withoutTail(s string) string {
 	if len(s) <= inspectedOfTail {
 		return s
 	}
-	begin, last := len(s), true
+	begin, last := len(strings.TrimRight(s, "=\r\n")), true // an equals sign elsewhere may belong to an event handler
 	for end := begin; ; last = false {
-		for begin > 0 && ofBase64(s[begin-1]) {
+		for begin > 0 && ofBase64(s[begin-1]) && s[begin-1] != '=' {
 			begin--
 		}
 		tooShort := !last && end-begin < wrappedLine

@@ -35,8 +35,10 @@ var (
 	}
 	// These are our rules for SQL, beside those of the rule set (942…).
 	forStatements = []int{770730, 770854, 770860, 770866, 770867, 770868}
+	// These are our rules for scripts, beside those of the rule set (941…).
+	forScripts = []int{770853, 770862, 770869}
 	// A condition or a statement is expected here. Other rules match one that breaks out of its string.
-	forQueries = []int{942100, 942140, 942170, 942320, 942540, 942550}
+	forQueries = []int{942100, 942140, 942320, 942540, 942550}
 )
 
 // skippedRules has the rules that do not apply to an argument, for the contexts in which most do.
@@ -81,6 +83,10 @@ func appliesToCode(id int) bool {
 	return id == log4j || isOwnRule(id)
 }
 
+func findsSQL(id int) bool { return id/1000 == 942 || slices.Contains(forStatements, id) }
+
+func findsScripts(id int) bool { return id/1000 == 941 || slices.Contains(forScripts, id) }
+
 // leavesOut reports whether a rule does not apply in a context. Higher paranoia levels are stricter: from level 2,
 // texts and code are checked like other strings; from level 3, all rules apply everywhere.
 func (p Profile) leavesOut(context, id int) bool {
@@ -90,15 +96,17 @@ func (p Profile) leavesOut(context, id int) bool {
 	case context == inSecret:
 		return id != log4j
 	case context == inStatement:
-		return id/1000 == 942 || slices.Contains(forStatements, id) || p.leavesOut(inText, id)
-	case context == inDocument && (id == 934130 || id == 770855 || id == 770858): // names that have an effect
+		return findsSQL(id) || p.leavesOut(inText, id)
+	case context == inDocument && (id == 770855 || id == 770858): // names that have an effect
 		return false
-	case context == inFilterDocument && (id == 934130 || id == 770858):
+	case context == inFilterDocument && id == 770858:
 		return false
 	case p.Paranoia == 2 && context == inText,
 		p.Paranoia == 2 && context != inFull && skippedRules[context] == nil:
 		return skippedRules[inValue][id]
-	case context == inCode, context == inDocument, context == inFilterDocument:
+	case context == inDocument, context == inFilterDocument, context == inSearch && (findsSQL(id) || findsScripts(id)):
+		return skippedRules[inText][id]
+	case context == inCode, context == inSearch:
 		return !appliesToCode(id)
 	}
 	return skippedRules[context][id]
