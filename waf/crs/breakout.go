@@ -29,9 +29,11 @@ func endsString(s, quote string) bool {
 		case token == "/*": // the comment takes the next quote with it
 			isPattern := closed && !strings.Contains(after, "*/") && !endsInWord(before) // '/*.txt'
 			return !isPattern
+		case followsValue.hasAnyCase(token) && !closed:
+			return moreThanWords().MatchString(quoted)
 		case followsValue.hasAnyCase(token):
 			isMention := quoted == token && !beginsWithWord(after) // the operator 'or'
-			if !closed || (!isMention && isClause(quoted)) {
+			if !isMention && isClause(quoted) {
 				return true
 			}
 		case !strings.ContainsAny(token, sqlPunctuation):
@@ -105,4 +107,7 @@ var followsValue = set("and or xor not is isnull notnull in like ilike rlike reg
 	"sounds union except intersect where group having order limit into procedure waitfor")
 
 // hasClause matches SQL that does more than the punctuation, option or pattern that a text quotes: '%', '--all'.
-var hasClause = expression(`(?is)[\s(/;]select\b|\b(?:or|and)\b.*(?:[=<>(#]|--|/\*)|^\s*;.*--`)
+var hasClause = expression(`(?is)[\s(/;]select\b|\b(?:or|and)\b[^#]*(?:[=<>(]|--|/\*|(?:\d|true|null)\s*#)|^\s*;.*--`)
+
+// moreThanWords matches SQL that does something before its end, unlike the rest of "it has a ' and a # in it".
+var moreThanWords = expression(`(?i)^[^#;]*(?:[=<>(\d]|--|/\*|\b(?:select|true|false|null|like)\b)`)

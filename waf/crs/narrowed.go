@@ -20,11 +20,12 @@ var narrowings = []struct{ file, old, with string }{
 		"942-APPLICATION-ATTACK-SQLI",
 		`(?i:sleep\s*?\(.*?\)|`, `(?i:(?:^|[^.]|(?:[^a-z]|_lock|_session|_drs|_restore)\.)sleep\s*?\(\s*[^\s)].*?\)|`,
 	},
-	// 942170: in most programs, a line that begins with "if (" follows a semicolon.
+	// 942170: most programs have "; if (". It is SQL only with a statement in or behind the condition.
 	{
 		"942-APPLICATION-ATTACK-SQLI",
 		`(?:select|;)[\s\x0b]+(?:benchmark|if|sleep)`,
-		`(?:(?:select|;)[\s\x0b]+(?:benchmark|sleep)|(?:select[\s\x0b]+|;[\t ]+)if)`,
+		`;[\s\x0b]+if[\s\x0b]*\([^;{]*\b(?:select|waitfor|exec|drop|insert|update|shutdown)\s|` +
+			`(?:(?:select|;)[\s\x0b]+(?:benchmark|sleep)|select[\s\x0b]+if)`,
 	},
 	// 942240: ALTER is a whole word; "alternate character set" is no statement.
 	{"942-APPLICATION-ATTACK-SQLI", `(?i)alter[\s\x0b]*?[0-9A-Z_a-z]+`, `(?i)alter[\s\x0b]+[0-9A-Z_a-z]+`},
