@@ -9,7 +9,13 @@ import (
 // or a whole body of any type, so it is always redacted. The captured request shows what may be shown of it.
 
 // listsErrors reports whether a JSON array of this name shows that the document has validation errors.
-func listsErrors(name []byte) bool { return string(name) == "detail" || string(name) == "loc" }
+func listsErrors(name []byte) bool {
+	switch string(name) {
+	case "detail", "details", "error", "errors", "loc":
+		return true
+	}
+	return false
+}
 
 // What follows the input in the two forms in which Python prints such errors.
 var (

@@ -11,7 +11,8 @@ func TestRejectedInputsAreRedacted(t *testing.T) {
 	for _, c := range []struct{ document, input, want string }{
 		{`{"detail":[{"loc":["body","pin"],"input":§,"ctx":{"ge":9}}]}`, `4711`, `"` + mark + `"`},
 		{`{"detail":[{"input":§,"loc":["body"]},{"input":§}]}`, `{"a":["tulip"]}`, `"` + mark + `"`},
-		{`{"errors":[{"loc":["query","q"],"input":"§"}]}`, `tulip`, mark},
+		{`{"errors":[{"field":"pin","input":"§"}]}`, `tulip`, mark},
+		{`{"faults":[{"loc":["query","q"],"input":"§"}]}`, `tulip`, mark},
 		{`{"detail":"[{\"loc\":[\"pin\"],\"input\":\"§\"}]"}`, `tulip`, mark},
 		{`{"detail":"pin\n  Too short [type=too_short, input_value=§, input_type=str]"}`, `'a, b'`, mark},
 		{`{"detail":"[{'loc': ('pin',), 'input': §, 'ctx': {}}]"}`, `['a', 'b']`, mark},
