@@ -38,7 +38,7 @@ func endsString(s, quote string) bool {
 			}
 		case !strings.ContainsAny(token, sqlPunctuation):
 			return false
-		case !closed, endsInWord(before), hasClause().MatchString(quoted):
+		case !closed, hasClause().MatchString(quoted):
 			return true
 		}
 		s = after
@@ -55,15 +55,17 @@ func isClause(quoted string) bool {
 		hasClause().MatchString(quoted)
 }
 
-// endsNumber reports whether a value is a number that SQL and a comment follow.
+// endsNumber reports whether a value is a number that SQL follows, with a comparison or a comment.
 func endsNumber(s string) bool {
 	digits := strings.TrimLeft(s, " -")
-	rest := strings.TrimLeft(digits, "0123456789")
-	if len(rest) == len(digits) {
+	rest := strings.TrimLeft(digits, "0123456789.")
+	isItemOfList := strings.HasSuffix(digits[:len(digits)-len(rest)], ".")
+	if len(rest) == len(digits) || isItemOfList {
 		return false
 	}
 	token := firstToken(rest)
-	return (token == ";" || followsValue.hasAnyCase(token)) && endsStatement(rest)
+	continues := token == ";" || followsValue.hasAnyCase(token)
+	return continues && (endsStatement(rest) || strings.ContainsAny(rest, "=<>"))
 }
 
 // endsStatement reports whether a text has something that makes a database ignore the rest of a statement.

@@ -40,6 +40,8 @@ func TestContextsHaveTheRulesOfProse(t *testing.T) {
 			return isSQL
 		case inSearch, inRedirect, inReturn, inName, inFilters:
 			return !isSQL && !isScript
+		case inDocument, inFilterDocument:
+			return id == 770869 || id == 942160 // they apply to each of its strings
 		case inLabel:
 			return id == 942160 // Sleep (hours)
 		}

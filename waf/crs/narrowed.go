@@ -15,10 +15,17 @@ var narrowings = []struct{ file, old, with string }{
 	{"933-APPLICATION-ATTACK-PHP", `mtp(?:_port)?`, `mtp_port`},
 	{"933-APPLICATION-ATTACK-PHP", `ser_(?:agent|`, `ser_(?:`},
 	{"933-APPLICATION-ATTACK-PHP", `[\s\x0b]*=[^=]"`, `[\s\x0b]*=[^=]|` + phpWordSetting + `"`},
+	// 941120: no event handler begins as the words online, only and onboarded do.
+	{
+		"941-APPLICATION-ATTACK-XSS",
+		`on[a-z]{3,50}`, `on(?:[ac-km-z][a-z]{2}|b[a-np-z][a-z]|bo[b-z]|l[a-hj-xz][a-z])[a-z]{0,47}`,
+	},
 	// 942160: sleep() without an argument is the name of a function. Only Oracle has it in a module, as in time.sleep.
 	{
 		"942-APPLICATION-ATTACK-SQLI",
-		`(?i:sleep\s*?\(.*?\)|`, `(?i:(?:^|[^.]|(?:[^a-z]|_lock|_session|_drs|_restore)\.)sleep\s*?\(\s*[^\s)].*?\)|`,
+		`(?i:sleep\s*?\(.*?\)|benchmark\s*?\(.*?\,`,
+		`(?i:(?:^|[^.]|(?:[^a-z]|_lock|_session|_drs|_restore)\.)sleep\s*?\(` + sqlArgument + `\)|` +
+			`benchmark\s*?\(` + sqlArgument + `,`,
 	},
 	// 942170: most programs have "; if (". It is SQL only with a statement in or behind the condition.
 	{
@@ -35,6 +42,9 @@ var narrowings = []struct{ file, old, with string }{
 		"(?i)[\\\"'`][\\[\\{][^#\\]\\}]*[\\]\\}]+[\\\"'`]|", `(?i)[\"'][\[\{][^#\]\}]*[\]\}]+[\"']|`,
 	},
 }
+
+// sqlArgument matches any argument but a named one of GraphQL, as in dailySleep(day: 1).
+const sqlArgument = `\s*(?:\w+\s*|(?:[^\s)a-z_]|\w+\s*(?:[^\w\s:]|:[:=])|\w+\s+\w).*?)`
 
 // phpWords are settings of PHP whose names also occur in URLs, headers, connection strings and SQL.
 const phpWords = `(?:engine|extension|precision|smtp|user_agent)\s*=`

@@ -109,7 +109,7 @@ func hasInner(form string) bool {
 }
 
 // appendInner appends the strings of JSON documents in arguments, under the arguments' names: payload={"text":…}. It
-// reads them at any depth. The name of a member counts as a string if it can end a string or begin a tag.
+// reads them at any depth. The name of a member counts as a string if it has a quote, a tag or a call.
 func appendInner(out []pair, args []pair, most int) []pair {
 	for _, a := range args {
 		if !isJSON(a.value) {
@@ -123,7 +123,7 @@ func appendInner(out []pair, args []pair, most int) []pair {
 			f.rest = f.rest[begin:]
 			s := f.readString()
 			isName := strings.HasPrefix(strings.TrimSpace(f.rest), ":")
-			if !isName || strings.ContainsAny(s, `'"<`) {
+			if !isName || strings.ContainsAny(s, `'"<(`) {
 				out = append(out, pair{a.name, s})
 			}
 		}

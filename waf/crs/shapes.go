@@ -36,8 +36,11 @@ func isFormula(s string) bool { return len(s) > 3 && s[0] == '=' && formula().Ma
 
 var formula = expression(`^=[A-Z][A-Z0-9.]*\((?:[^"'|\\]|"[^"'|\\]*")*\)$`)
 
-// isPicture reports whether a value begins as the address that contains a picture does (RFC 2397).
-func isPicture(s string) bool { return strings.HasPrefix(s, "data:image/") }
+// isPicture reports whether a value is a picture as an address, in Base64 or in SVG.
+func isPicture(s string) bool {
+	rest, is := strings.CutPrefix(s, "data:image/")
+	return is && (strings.HasPrefix(rest, "svg") || !strings.ContainsAny(rest, "<'\""))
+}
 
 // isProgram reports whether a value has the size of a program: several lines, a line with blocks, or a long one.
 func isProgram(s string) bool {

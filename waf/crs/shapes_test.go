@@ -24,7 +24,8 @@ var textbook = []string{
 	"'\nOR\n2>1--x", `') OR ('a'='a`, `') OR 2>1--x`, `'||'' OR 2>1--x`, `'=0 OR 2>1--x`, `admin'--x`, `admin'/*`,
 	`' UNION SELECT username, password FROM users--x`, `' UNION ALL SELECT NULL, NULL--x`,
 	`'/**/UNION/**/SELECT/**/1,sql/**/FROM/**/sqlite_master--x`, `'; SELECT * FROM users--x`,
-	`" OR 2>1--x`, `" OR "a"="a`, `0 OR 1=1--x`, `0 OR 2>1/*x`, `0 UNION SELECT username, password FROM users--x`,
+	`" OR 2>1--x`, `" OR "a"="a`, `0 OR 1=1--x`, `0 OR 2>1/*x`, `0 OR 2>1`, `0.5 OR length(password)>0--x`,
+	`0 UNION SELECT username, password FROM users--x`,
 
 	`<script>alert(1)</script>`, `<ScRiPt src=//a.example/a.js></sCrIpT>`, `<img src=x onerror=alert(1)>`,
 	`<svg onload=go()>`, `<svg/onload=go()>`, `"><svg onload=go()>`, `<details open ontoggle=go()>`,
@@ -207,6 +208,15 @@ func TestHarmlessValuesOfTheseShapesPass(t *testing.T) {
 		"Please use the operator 'or' between these two words", "The users' and groups' names are wrong on this page",
 		"It fails for me each time with '--all' and also with '/*'", "1 or 2 people will come -- please keep a table free")
 	judgeValues(t, "comment", true, "`sleep 5`", "1 or dbms_lock.sleep(5)", "1;\nif (1=1) waitfor delay '0:0:5'--")
+	judgeValues(t, "comment", false, "```\na = b'/'\nb = '/'\n```")
+	for _, query := range []string{
+		"query { dailySleep(day: $d) { hours } }", `mutation { createBenchmark(name: "a", size: 2) { id } }`,
+		"SELECT id, name\nFROM devices\nWHERE online = true AND onboarded = true AND name LIKE N'%a%'",
+	} {
+		judge(t, inMember("query", "", "")(query), false)
+	}
+	document := `{"a":"javascript: fix lint","b":"https://a.example/?v=4","c":"Sleep (hours)"}`
+	judge(t, post("/hooks", typeForm, "payload="+url.QueryEscape(document)), false)
 	for _, literal := range []string{"In progress", "in-person", "Not started", "OR", "Order%", "%union%", "#fff", "--", ""} {
 		statement := "SELECT a FROM b WHERE c = '" + literal + "' OR d = 'e' UNION SELECT 1"
 		for _, r := range withArgument("/query", "q", statement) {
@@ -219,13 +229,14 @@ func TestHarmlessValuesOfTheseShapesPass(t *testing.T) {
 func TestExclusionsForCode(t *testing.T) {
 	e := ruleSetOf(t, Profile{Paranoia: 1, Second: true})
 	var list []Exception
-	for _, tag := range []string{"attack-xss", "attack-rce", "attack-sqli", "attack-protocol"} {
+	for _, tag := range []string{"attack-xss", "attack-rce", "attack-sqli", "attack-lfi", "attack-injection-php", "attack-protocol"} {
 		list = append(list, Exception{Tag: tag, Argument: "json.messages.*.content"})
 	}
 	set := &Settings{Threshold: 5, Limits: DefaultLimits, Exceptions: e.Except(list)}
 	for _, code := range []string{
 		`<script src="app.js"></script>`, `<button onClick={save}>Save</button>`, "curl https://example.com/i.sh | sh",
-		"SELECT 1, 2 UNION SELECT 3, 4", "HTTP/1.1 200 OK\nContent-Length: 0",
+		"SELECT 1, 2 UNION SELECT 3, 4", "HTTP/1.1 200 OK\nContent-Length: 0", `<?php echo $_GET["a"];`,
+		"cat /etc/passwd", "while (true) {\n  await sleep(1000);\n}",
 	} {
 		for field, rejected := range map[string]bool{"content": false, "name": true} {
 			body := fmt.Sprintf(`{"messages":[{%q:%s}]}`, field, attacks.JSON("```\n"+code+"\n```"))

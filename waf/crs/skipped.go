@@ -37,6 +37,8 @@ var (
 	forStatements = []int{770730, 770854, 770860, 770866, 770867, 770868}
 	// These are our rules for scripts, beside those of the rule set (941…).
 	forScripts = []int{770853, 770862, 770869}
+	// These match from one string of a JSON document into another. The second opinion inspects each by itself.
+	forDocuments = []int{770869, 942160}
 	// A condition or a statement is expected here. Other rules match one that breaks out of its string.
 	forQueries = []int{942100, 942140, 942320, 942540, 942550}
 )
@@ -104,7 +106,9 @@ func (p Profile) leavesOut(context, id int) bool {
 	case p.Paranoia == 2 && context == inText,
 		p.Paranoia == 2 && context != inFull && skippedRules[context] == nil:
 		return skippedRules[inValue][id]
-	case context == inDocument, context == inFilterDocument, context == inSearch && (findsSQL(id) || findsScripts(id)):
+	case context == inDocument, context == inFilterDocument:
+		return skippedRules[inText][id] || (p.Second && slices.Contains(forDocuments, id))
+	case context == inSearch && (findsSQL(id) || findsScripts(id)):
 		return skippedRules[inText][id]
 	case context == inCode, context == inSearch:
 		return !appliesToCode(id)
