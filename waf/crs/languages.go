@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"github.com/corazawaf/coraza/v3/experimental/plugins/plugintypes"
-	"github.com/corazawaf/libinjection-go"
 
+	"sluice/waf/prefilter"
 	"sluice/waf/transform"
 )
 
@@ -95,7 +95,7 @@ func hasSQLInjection(s string) bool {
 	if !hasSQL(s) {
 		return false
 	}
-	found, _ := libinjection.IsSQLi(plainNames.Replace(transform.FoldLookAlikes(s)))
+	found, _ := prefilter.IsSQLi(plainNames.Replace(transform.FoldLookAlikes(s)))
 	return found
 }
 

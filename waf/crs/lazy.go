@@ -29,6 +29,7 @@ var preparedPatterns []byte
 var registerOperators = sync.OnceFunc(func() {
 	plugins.RegisterOperator("lazyRx", newLazyRx)
 	plugins.RegisterOperator("lazyPmFromFile", newLazyList)
+	plugins.RegisterOperator("detectSQLi", newLinearSQLi)
 	plugins.RegisterOperator(sqlOperator, func(plugintypes.OperatorOptions) (plugintypes.Operator, error) {
 		return sqlDetector{}, nil
 	})

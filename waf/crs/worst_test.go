@@ -29,6 +29,8 @@ type mixture struct {
 	fragments []string
 	size      int // bytes of text
 	pieces    int
+	// end follows each piece. With it, a piece begins with the fragments, because a tokenizer depends on the beginning.
+	end string
 }
 
 // gatewayHead is the largest request line and header that the gateway accepts.
@@ -129,7 +131,12 @@ func (m mixture) request() *Request {
 	var pieces []string
 	for size := max(1, m.size/m.pieces); len(text) > 0 && len(pieces) < m.pieces; text = text[min(size, len(text)):] {
 		unseen++
-		pieces = append(pieces, strconv.FormatUint(unseen, 36)+text[:min(size, len(text))])
+		id := strconv.FormatUint(unseen, 36)
+		if m.end == "" {
+			pieces = append(pieces, id+text[:min(size, len(text))])
+		} else {
+			pieces = append(pieces, repeatTo(unit, size)+m.end+id)
+		}
 	}
 	mixers[m.context](r, pieces)
 	room := gatewayHead
@@ -255,6 +262,9 @@ func TestWorst(t *testing.T) {
 	long.Only(t, "waf")
 	profile := Profile{Paranoia: 1, Second: true}
 	e, pool := ruleSetOf(t, profile), fragments()
+	pool = append(pool, separators()...)
+	pool = append(pool, htmlWords(t)...)
+	slowest := slowestForLibinjection(t, keywordPairs(t))
 	seed := long.Seed(t, 0)
 	g := rand.New(rand.NewPCG(seed, 0))
 	t.Logf("seed %d", seed)
@@ -266,8 +276,14 @@ func TestWorst(t *testing.T) {
 				for range 1 + g.IntN(4) {
 					m.fragments = append(m.fragments, pool[g.IntN(len(pool))])
 				}
-				if len(mostExpensive) > 4 && g.IntN(4) > 0 {
+				switch {
+				case len(mostExpensive) == 0:
+					m = mixture{context: context, fragments: slowest[:1], end: sqlEnd, size: 48 << 10, pieces: 1}
+				case len(mostExpensive) > 4 && g.IntN(4) > 0:
 					m = mostExpensive[g.IntN(len(mostExpensive))].mutated(g, pool)
+				case g.IntN(3) == 0:
+					m.fragments = []string{slowest[g.IntN(len(slowest))]}
+					m.end = sqlEnd
 				}
 				x := try(t, e, m)
 				for range 3 { // disturbances only make a measurement longer

@@ -120,6 +120,8 @@ const (
 	slowBytePrice      = 40  // for a pattern that package dfa does not support
 	injectionBytePrice = 10  // libinjection
 	tokenPrice         = 80
+	rereadBytePrice    = 2   // for a byte that libinjection reads again
+	lookupPrice        = 300 // for asking it whether a word is a keyword
 )
 
 // price is the fixed price of a step, and the price for each byte.

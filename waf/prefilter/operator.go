@@ -111,7 +111,7 @@ func (c *compiler) operator(l *seclang.Rule) (operator, bool) {
 		o, ok = compilePhrases(Phrases(data))
 		ok = ok && err == nil
 	case "detectsqli":
-		o.test = slow(func(s string) bool { found, _ := libinjection.IsSQLi(s); return found }, tokenByToken)
+		o.test = slow(func(s string) bool { found, _ := IsSQLi(s); return found }, sqlCost)
 	case "detectxss":
 		o.test = slow(libinjection.IsXSS, tokenByToken)
 		o.alternatives = anyKindOf(traitsOf("<=")) // it finds tags, and attributes with a value
@@ -129,7 +129,7 @@ func (c *compiler) operator(l *seclang.Rule) (operator, bool) {
 		o.test = plain(func(string) bool { return false })
 	default:
 		if d, known := c.src.Detectors[op.Name]; known {
-			o.test, o.guard = slow(d.Matches, tokenByToken), d.Guard
+			o.test, o.guard = slow(d.Matches, sqlCost), d.Guard
 			o.testShape = plain(d.Guard)
 			break
 		}

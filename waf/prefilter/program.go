@@ -21,7 +21,7 @@ type Source struct {
 	// Views are additional selections of rules for arguments, beside the one with all rules. Each reports the ids
 	// of the rules that do not apply. See [Scan.View].
 	Views []func(id int) bool
-	// Detectors are further operators that the engine has, by name. They cost at most what libinjection does.
+	// Detectors are further operators that the engine has, by name. They cost at most what [IsSQLi] does.
 	Detectors map[string]Detector
 	// Patterns spares the work for the expressions that it has, and gets those that it lacks. It may be nil.
 	Patterns Patterns

@@ -105,7 +105,7 @@ var suites = []suite{{
 }, {
 	name: "waf", minutes: 2,
 	about: "The firewall finds what its engine finds, passes installed texts, and keeps its budget of CPU time.",
-	steps: []step{{dir: "waf/crs", run: "HeldBackCorpus|OperatorsOwnRules|InstalledTexts|Worst$"}},
+	steps: []step{{dir: "waf/crs", run: "HeldBackCorpus|OperatorsOwnRules|InstalledTexts|PaddingHides|Worst$"}},
 }, {
 	name: "fuzz", minutes: 4,
 	about: "Fuzz targets in the order of the seed, each for 20 s or more. MINUTES=40 reaches all.",
