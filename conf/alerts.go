@@ -112,7 +112,7 @@ var DefaultAlertRules = map[string]string{
 	"auth_rise":         "> 500% for 1m until < 200% for 5m severity ticket",
 	"attacks":           "> 10 for 1m until < 5 for 5m severity ticket",
 	"bans":              "> 10 for 1m until < 5 for 5m severity ticket",
-	"credential_banned": "> 0 severity page",
+	"credential_banned": "> 0 severity ticket",
 	"bypass":            "> 1h severity ticket",
 	"memory":            "> 90% for 5m until < 85% for 5m severity page",
 	"open_files":        "> 80% for 5m until < 70% for 5m severity page",

@@ -302,7 +302,7 @@ groups:
       - alert: SluiceCredentialBanned
         expr: |
           max by (about) (sluice_alert_signal{kind="credential_banned"}) > 0
-        labels: {severity: page, rule: credential_banned}
+        labels: {severity: ticket, rule: credential_banned}
         annotations:
           summary: "the detector banned the credential {{ $labels.about }}: it is rejected on all routes"
           command: 'sluice ban lift --last 15m'

@@ -90,7 +90,7 @@ tests:
         exp_alerts: [{exp_labels: {severity: ticket, rule: tenant_errors, tenant: p, route: r}, exp_annotations: {summary: "50% of the responses of r to p are 5xx", command: "sluice logs --since 15m --tenant 'p' --route 'r' --status 5xx", runbook_url: "docs/alerts.md#error_rate"}}]
       - eval_time: 5m
         alertname: SluiceCredentialBanned
-        exp_alerts: [{exp_labels: {severity: page, rule: credential_banned, about: key=k1}, exp_annotations: {summary: "the detector banned the credential key=k1: it is rejected on all routes", command: "sluice ban lift --last 15m", runbook_url: "docs/alerts.md#credential_banned"}}]
+        exp_alerts: [{exp_labels: {severity: ticket, rule: credential_banned, about: key=k1}, exp_annotations: {summary: "the detector banned the credential key=k1: it is rejected on all routes", command: "sluice ban lift --last 15m", runbook_url: "docs/alerts.md#credential_banned"}}]
       - {eval_time: 40m, alertname: SluiceCredentialBanned, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceMemoryFilling

@@ -134,29 +134,33 @@ func (p *acceptance) startSlowClients() (check func()) {
 	}
 }
 
-// provokeAlert attacks with a customer's API key until that is banned, for which a default rule pages.
+// provokeAlert attacks with a customer's API key until that is banned, for which a default rule alerts. Anybody with
+// an account can do that, so the alert must not page.
 func (p *acceptance) provokeAlert() (check func()) {
 	const thief = "127.0.0.12"
 	_, key := p.createKey("robbed", thief)
 	attacker, customer := p.Direct(thief)[0], p.Direct(productionClient)[0]
 	others := []testkit.Option{p.As("bystander-1"), p.As("bystander-2")}
+	attacks := 0
 	testkit.Await(p.t, "the key is banned", func() bool {
 		for _, who := range others {
 			customer.Get("/items", who).Want(http.StatusOK)
 		}
 		for range 20 {
-			attacker.Get(sqlInjection, key).Want(http.StatusForbidden)
+			attacks++
+			attacker.Get(fmt.Sprint(sqlInjection, "&limit=", attacks), key).Want(http.StatusForbidden)
 		}
 		return strings.Contains(p.Command(p.Nodes[0], "ban", "list"), "key=")
 	})
 	return func() {
 		p.awaitStatus("127.0.0.13", http.StatusForbidden, "/items", key)
+		ticket := regexp.MustCompile(`"rule":\s*"credential_banned",\s*"severity":\s*"ticket"`)
 		var pages string
 		testkit.Eventually(p.t, testkit.Timeout, func() error {
 			for len(p.Pages) > 0 {
 				pages += <-p.Pages
 			}
-			if !strings.Contains(pages, `"credential_banned"`) {
+			if !ticket.MatchString(pages) {
 				return fmt.Errorf("the receiver of alerts has only %s", pages)
 			}
 			return nil
