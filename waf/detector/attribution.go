@@ -64,6 +64,9 @@ func (o *outcomes) record(caller uint64, second uint32, fault bool) {
 	}
 }
 
+// forget removes the outcome of a caller.
+func (o *outcomes) forget(caller uint64) { o.record(caller, 0, false) }
+
 // others counts the other callers by their last responses, as far as these came after the given second.
 func (o *outcomes) others(caller uint64, after uint32) (well, failing int) {
 	for i := range o.last {
@@ -179,7 +182,7 @@ func (d *Detector) sourceOf(o *Observation, by *[len(surgeKinds)]uint64) faultSo
 
 // recordOutcome stores how a request ended, to judge other callers by. A failure counts only when its caller has
 // a credential, or has had a good response before. Otherwise an attack from many addresses would look like a broken
-// service.
+// service. For the same reason, a failure does not count when a ban of the address has spared its caller.
 func (a *attribution) recordOutcome(o *Observation, s *faultSource) {
 	fault := o.Signals != 0 || o.Failed
 	second := a.second(o.Time.UnixNano())
@@ -194,6 +197,10 @@ func (a *attribution) recordOutcome(o *Observation, s *faultSource) {
 		if s.address != 0 {
 			a.knownCallers.record(s.address, s.credential, second/60)
 		}
+	case o.Spared: // its last good response no longer shows that the route works, either
+		s.outcomes.forget(who)
+		a.all.forget(who)
+		return
 	case s.credential == 0 && a.anySuccess.Load():
 		if known, _ := a.knownCallers.lookup(s.address, 0, minuteBefore(second, knownFor)); !known {
 			return

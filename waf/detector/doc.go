@@ -30,7 +30,8 @@
 //  7. IPv6 addresses count by /64, which is what one subscriber has.
 //  8. Nobody is banned for faults that most callers of a route have: those are the fault of the service or of the
 //     configuration. Callers that never got a good response do not count as such callers. Otherwise an attack from
-//     many addresses would look like a broken service. Nor is a log-in broken while it lets somebody in.
+//     many addresses would look like a broken service. Nor is a log-in broken while it lets somebody in. The faults of
+//     callers whom a ban of their address has spared are no evidence either.
 //  9. A verified credential, and the address from which it is used, are banned only after five times as many faults as
 //     an unauthenticated client, and only while others get good responses from the same route, or the address is banned.
 //  10. An address is not banned when two other credentials get good responses from it.

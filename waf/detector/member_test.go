@@ -90,9 +90,40 @@ func TestAnOutageBansNoSparedCaller(t *testing.T) {
 	r.forAWhile(time.Minute, func(int) {
 		for user := range 6 {
 			r.see(AuthFailure, "203.0.113.7", member("acme", fmt.Sprint(user)), spared)
+			r.see(AuthFailure, fmt.Sprint("198.51.100.", user), member("globex", fmt.Sprint("elsewhere", user)))
 		}
 	})
 	r.nobodyIsBanned("an outage", "the fault is not theirs")
+}
+
+func TestAccountsAtABannedAddressAreNoOutage(t *testing.T) {
+	for name, fault := range map[string]func(*Observation){
+		"401": func(o *Observation) { o.Signals = AuthFailure },
+		"404": func(o *Observation) { o.Signals = Refused },
+		"500": func(o *Observation) { o.Failed = true },
+	} {
+		r := newRig(t, "mode: enforce")
+		for range 100 {
+			r.othersSucceed()
+			for accomplice := range 8 {
+				r.see(0, "203.0.113.7", member("free", fmt.Sprint(accomplice)), spared, fault)
+			}
+			r.see(AuthFailure, "203.0.113.7", member("free", "eve"), spared)
+		}
+		if r.banned("tenant=free and subject=eve") == nil {
+			t.Errorf("not banned after 100 guesses beside accounts that get %s: %+v", name, r.found)
+		}
+	}
+}
+
+func TestSparedCallersThatFailDoNotShowThatARouteWorks(t *testing.T) {
+	r := newRig(t, "mode: enforce")
+	r.forAWhile(time.Minute, func(int) {
+		r.see(0, "203.0.113.7", member("acme", "ann"), spared, func(o *Observation) { o.Good = true })
+		r.see(Refused, "203.0.113.7", member("acme", "ann"), spared)
+		r.see(AuthFailure, "198.51.100.1", member("globex", "bob"))
+	})
+	r.nobodyIsBanned("an outage", "nobody else gets good responses")
 }
 
 func spared(o *Observation) { o.Spared = true }
