@@ -28,6 +28,7 @@ func (req *request) inspect() *reject.Rejection {
 		req.inspection, err = req.gateway.firewall.InspectRequest(p, &r, req)
 	}
 	if rejection, ok := err.(*firewall.Rejection); ok {
+		req.bans.NoteBlocked(&req.body)
 		return rejection.Response()
 	}
 	switch {

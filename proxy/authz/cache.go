@@ -36,14 +36,14 @@ type entry struct {
 // Key identifies the requests for which a result holds. It is a SHA-256, so no client can find another's.
 type Key [sha256.Size]byte
 
-// changing are fields that differ in each request, and say nothing about it.
-var changing = fieldname.Patterns{
+// ChangingFields are fields that differ in each request, and say nothing about it.
+var ChangingFields = fieldname.Patterns{
 	"X-Request-Id", "Traceparent", "Tracestate", "Baggage", "Sentry-Trace", "B3", "X-B3-*", "X-Amzn-Trace-Id",
 	"X-Cloud-Trace-Context", "X-Datadog-*", "Cf-Ray",
 }
 
 // MayDecideBy reports whether the authorizer's result may depend on a field of the client.
-func (p *Protocol) MayDecideBy(name string) bool { return p.Sends(name) && !changing.Has(name) }
+func (p *Protocol) MayDecideBy(name string) bool { return p.Sends(name) && !ChangingFields.Has(name) }
 
 // Key returns the key for a subrequest about r with the header h. caller has the texts that identify the verified
 // caller and the route.
@@ -63,7 +63,7 @@ func (p *Protocol) Key(r *Request, h http.Header, caller ...string) Key {
 	add(r.Method, r.Scheme, r.Host, r.Path, r.Query, r.Client, string(body[:]))
 	names := make([]string, 0, 32)
 	for name := range h {
-		if !changing.Has(name) {
+		if !ChangingFields.Has(name) {
 			names = append(names, name)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"sluice/proxy/reject"
 	"sluice/telemetry"
 	"sluice/waf/bans"
+	"sluice/waf/detector"
 	"sluice/waf/event"
 )
 
@@ -26,12 +27,13 @@ type Check struct {
 	events Events
 
 	view            View
-	allowlisted     bool        // an allowlist has the address
-	identityAllowed bool        // an allowlist has the identity
-	mayBeExempt     bool        // the banned request may have a credential that is on an allowlist
-	heldBack        *bans.Entry // an automatic ban of the address, which spares the request so far; see spare.go
-	pending         *bans.Entry // applies unless the credential turns out to be an allowed one
-	tokenRequest    *copiedBody // nil: the request is not for a token endpoint
+	allowlisted     bool           // an allowlist has the address
+	identityAllowed bool           // an allowlist has the identity
+	mayBeExempt     bool           // the banned request may have a credential that is on an allowlist
+	blocked         detector.Guess // see NoteBlocked
+	heldBack        *bans.Entry    // an automatic ban of the address, which spares the request so far; see spare.go
+	pending         *bans.Entry    // applies unless the credential turns out to be an allowed one
+	tokenRequest    *copiedBody    // nil: the request is not for a token endpoint
 
 	otherPaths []string // other readings of the path
 }

@@ -31,7 +31,7 @@ func (c *Check) Observation(trust *inbound.Trust, authorizer Authorizer) detecto
 	who := c.caller
 	o := detector.Observation{
 		Time: head.Start, Route: rec.Route, RequestID: rec.RequestID, Path: head.Path,
-		Spared: c.heldBack != nil,
+		Spared: c.heldBack != nil, Blocked: c.blocked,
 	}
 	if rec.Origin != response.FromEndpoint { // the gateway's health checks show nothing about a caller or a service
 		o.Good = rec.Status > 0 && rec.Status < http.StatusBadRequest
@@ -57,9 +57,23 @@ func (c *Check) Observation(trust *inbound.Trust, authorizer Authorizer) detecto
 	}
 	if o.Signals&detector.AuthFailure != 0 {
 		o.Agent = rec.UserAgent
-		o.Credential = cmp.Or(who.Credential.Text, header.Single(head.Field("Authorization")))
+		o.Credential = c.failedCredential()
+		if c.isRejectedRead() {
+			o.Guess = c.guessOfHead()
+			o.ByService = true
+		}
 	}
 	return o
+}
+
+// failedCredential returns the [detector.Observation.Credential]. All verified tokens of one account are one
+// credential, because many clients renew theirs after each 401.
+func (c *Check) failedCredential() string {
+	who := c.caller
+	if who.HadGenuineToken() && who.IsVerified() {
+		return who.Tenant + "\n" + who.Identity.GlobalSubject()
+	}
+	return cmp.Or(who.Credential.Text, header.Single(c.head.Field("Authorization")))
 }
 
 // attempt returns what a finished request with these signals shows about a log-in. Forms go on with 302 or 303. Other
@@ -148,7 +162,7 @@ func (c *Check) signalsOf401(authorizer Authorizer) (detector.Signal, detector.G
 }
 
 // isFailedLogin reports whether a service's own log-in has rejected the request. The gateway does not know where the
-// password was, so no such request is a repeat.
+// password was, so the request's credentials do not tell whether it is a repeat.
 func (c *Check) isFailedLogin() bool {
 	rec := c.record
 	switch {

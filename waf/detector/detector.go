@@ -46,6 +46,8 @@ type Observation struct {
 	// Credential distinguishes failed credentials. Only its hash is used. "": unknown.
 	Credential string
 	Guess      Guess // brute_force counts the failures with the same one once; 0: it counts each
+	Blocked    Guess // the same for attacks, of a request that the firewall has kept from the service
+	ByService  bool  // a service has rejected Guess, so some of its repeats count
 	Signals    Signal
 	Attempt    Attempt
 	ByMachine  bool // the attempt has the secret of an OAuth client, and no password
@@ -221,10 +223,10 @@ func (d *Detector) count(s *Settings, r Rule, kind bans.Kind, o *Observation, so
 	var toShare uint32
 	verdict := causeUnknown
 	d.windows.with(hash, now, func(c *client) {
-		if r == BruteForce && c.repeats(o.Guess, d.blame.second(now), l.per) {
+		w := c.window(r, now)
+		if w.guesses.excuses(r, o, l.per) {
 			return
 		}
-		w := c.window(r, now)
 		n = w.add(now, l.per, thing)
 		w.lastFault = *source
 		w.unshared++

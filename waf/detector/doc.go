@@ -37,8 +37,9 @@
 //  10. An address is not banned when two other credentials get good responses from it.
 //  11. Every rule counts the faults of a verified subject, within its tenant, because a ban of its address spares it.
 //     Only brute_force, credential_stuffing and malformed also count the address for such a request.
-//  12. A [Guess] that an address repeats counts once for brute_force on each node, until the address has not sent it
-//     for the rule's window. The other rules see every request.
+//  12. A [Guess] that a client repeats counts once for brute_force or attacks on each node, until the client has not
+//     sent it for the rule's window. If a service has rejected it, it counts again in each half minute, and at every
+//     tenth repeat. The other rules see every request.
 //
 // Clients that rules 8 to 10 spare are reported, too, with the reason why they are not banned. A caller that had good
 // responses until a moment ago is judged after five seconds, when it is known whether other callers fail, too.

@@ -35,6 +35,62 @@ func TestARepeatedGuessCountsOnce(t *testing.T) {
 	}
 }
 
+func byService(o *Observation) { o.ByService = true }
+
+func TestARepeatThatAServiceRejectsCountsWhenItsSecretMayHaveChanged(t *testing.T) {
+	for _, c := range []struct {
+		name  string
+		pause time.Duration
+		codes int
+		want  int // requests until the ban
+	}{
+		{"one code in each step", 30 * time.Second, 1, 100},
+		{"one code three times in each step", 10 * time.Second, 1, 296}, // the first step has only one request
+		{"twenty codes in each step", 1500 * time.Millisecond, 20, 100},
+		{"one code without a pause", 0, 1, 991},
+	} {
+		r := newRig(t, "mode: enforce, brute_force: {per: 2h}")
+		r.now = r.now.Truncate(time.Minute).Add(89 * time.Second) // the last second of a step
+		sent := 0
+		for sent < 2000 && r.banned("tenant=free and subject=eve") == nil {
+			r.see(AuthFailure, "", member("free", "eve"), spared, guess(fmt.Sprint(sent%c.codes)), byService)
+			r.now = r.now.Add(c.pause)
+			sent++
+		}
+		if sent != c.want {
+			t.Errorf("%s: banned after %d requests, want %d", c.name, sent, c.want)
+		}
+	}
+}
+
+func TestAJobThatPollsThreeNodesEachSecondIsNotBanned(t *testing.T) {
+	nodes := newCluster(t, 3, "mode: enforce")
+	job := member("acme", "job")
+	for second := range 30 * 60 {
+		for _, r := range nodes {
+			r.othersSucceed()
+		}
+		r := nodes[second%3]
+		r.see(AuthFailure|Refused, "203.0.113.7", job, guess("GET /crm"), byService)
+		r.see(Attack, "203.0.113.7", job, func(o *Observation) { o.Blocked = 7 })
+		r.sharing.flush()
+		if len(r.found) > 0 {
+			t.Fatalf("after %d s: %+v", second, r.found)
+		}
+	}
+}
+
+func TestAnAttackThatReachesTheServiceCountsEveryTime(t *testing.T) {
+	r := newRig(t, "mode: enforce")
+	for range 50 {
+		r.othersSucceed()
+		r.see(Attack|AuthFailure, "", member("free", "eve"), guess("GET /crm"), byService)
+	}
+	if len(r.found) != 1 || r.found[0].Rule != Attacks {
+		t.Errorf("found %+v, want attacks", r.found)
+	}
+}
+
 func TestTheFirstRejectionCountsInTheCluster(t *testing.T) {
 	nodes := newCluster(t, 2, "mode: enforce, brute_force: {count: 6}")
 	for round := range 3 {
@@ -54,19 +110,23 @@ func TestTheFirstRejectionCountsInTheCluster(t *testing.T) {
 }
 
 func TestTheMemoryOfGuessesIsBoundedAndEnds(t *testing.T) {
-	var c client
+	var guesses recentGuesses
+	repeats := func(g Guess, second uint32) bool {
+		known, _ := guesses.add(g, second, time.Minute)
+		return known
+	}
 	const regular = Guess(1 << 20)
-	c.repeats(regular, 1000, time.Minute)
+	repeats(regular, 1000)
 	for g := range Guess(1000) {
-		if c.repeats(g+1, 1000, time.Minute) || !c.repeats(regular, 1000, time.Minute) {
+		if repeats(g+1, 1000) || !repeats(regular, 1000) {
 			t.Fatalf("guess %d is a repeat, or has displaced one that keeps coming", g+1)
 		}
 	}
-	if len(c.guesses) != maxGuesses {
-		t.Errorf("%d guesses are remembered, want %d", len(c.guesses), maxGuesses)
+	if len(guesses) != maxGuesses {
+		t.Errorf("%d guesses are remembered, want %d", len(guesses), maxGuesses)
 	}
-	if c.repeats(regular, 1061, time.Minute) || len(c.guesses) != 1 {
-		t.Errorf("after the window, the memory has %v", c.guesses)
+	if repeats(regular, 1061) || len(guesses) != 1 {
+		t.Errorf("after the window, the memory has %v", guesses)
 	}
 	if GuessOf([]string{"ab", "c"}) == GuessOf([]string{"a", "bc"}) {
 		t.Error("the borders between the texts do not count")

@@ -32,7 +32,6 @@ type client struct {
 	lastNS  int64
 	target  bans.Target         // without a value until the client has had several faults
 	windows [numWindows]*window // nil: no count
-	guesses []recentGuess       // the one that came last is at the end
 }
 
 // with calls f with the client of that hash. It makes one if necessary.

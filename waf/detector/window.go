@@ -15,6 +15,7 @@ type window struct {
 	firstNS   int64       // when the first counted fault was seen; 0: none
 	lastFault faultSource // of the last fault on this node; zero: none
 	streak    streak
+	guesses   recentGuesses
 	tenants   failingTenants
 	unshared  uint32 // faults that were not sent to the other nodes yet
 }
@@ -68,7 +69,7 @@ func (w *window) roll(nowNS, perNS int64) {
 	w.firstNS = cmp.Or(w.firstNS, nowNS)
 }
 
-// clear resets the count, but not the bitmaps of distinct things.
+// clear resets the count, but not the guesses and the bitmaps of distinct things.
 func (w *window) clear() {
 	w.prev = 0
 	w.cur = 0

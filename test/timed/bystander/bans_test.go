@@ -48,12 +48,15 @@ func (a *actor) untilBanned(from string, harmless request, trouble func()) {
 	})
 }
 
-// leavePageOpen is a user whom the service has removed. Her token is still valid, and her page repeats its calls.
+// leavePageOpen is a user whom the service has removed. Her token is still valid, and her page keeps calling
+// with a parameter against caches.
 func leavePageOpen(a *actor) {
 	removed, other := a.premium("removed"), a.premium("member")
 	elsewhere := a.address(customers)
 	a.untilBanned(a.shared, get("/account", removed), func() {
-		a.burst(a.shared, 3, 5, get("/account", removed))
+		a.burst(a.shared, 3, 5, func(c *testkit.Client, _ int) (*testkit.Response, error) {
+			return c.Try(http.MethodGet, "/account?_="+rand.Text(), removed)
+		})
 		a.wantOnly(a.burst(elsewhere, 3, 1, get("/account", other)), http.StatusOK)
 	})
 	a.outlastDetector()

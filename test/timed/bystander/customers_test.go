@@ -81,9 +81,10 @@ func importInBulk(a *actor) {
 // falsePositive is a harmless text that the firewall takes for a path traversal.
 func falsePositive(number int) string { return fmt.Sprintf("../../assets/chair%d.png", number) }
 
+// postFalsePositive sends another record each time, because the detector does not count repeats.
 func postFalsePositive(who testkit.Option) request {
-	return func(c *testkit.Client, number int) (*testkit.Response, error) {
-		return c.Try(http.MethodPost, "/items", who, item(falsePositive(number)))
+	return func(c *testkit.Client, _ int) (*testkit.Response, error) {
+		return c.Try(http.MethodPost, "/items", who, item(falsePositive(rand.Int())))
 	}
 }
 

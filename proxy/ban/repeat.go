@@ -1,0 +1,82 @@
+package ban
+
+import (
+	"maps"
+	"net/http"
+	"slices"
+
+	"sluice/internal/fieldname"
+	"sluice/proxy/authz"
+	"sluice/proxy/body"
+	"sluice/proxy/response"
+	"sluice/tenant/auth"
+	"sluice/waf/detector"
+)
+
+// A customer's job may repeat a request that the service or the firewall rejects. This file identifies such requests,
+// so that the detector can tell repeats from new guesses. It hashes only rejected requests of verified callers.
+
+// ignoredFields are the headers for request ids, tracing and forwarding, in which repeats may differ. The other
+// X-Forwarded headers are compared, because some of them carry credentials.
+var ignoredFields = slices.Concat(authz.ChangingFields, fieldname.Patterns{
+	"Request-Id", "X-Correlation-Id", "X-Amz-Cf-Id", "X-Azure-Ref", "Fly-Request-Id",
+	"Uber-Trace-Id", "Newrelic", "Elastic-Apm-Traceparent", "X-Request-Start",
+	"Forwarded", "X-Forwarded-For", "Via", "X-Real-Ip", "Cf-Connecting-Ip", "True-Client-Ip",
+	"Cloudfront-Viewer-Address", "X-Envoy-External-Address",
+})
+
+// NoteBlocked identifies a request that the firewall has rejected before any of it was forwarded. If the firewall has
+// not read the whole body, the request cannot be compared, and counts every time.
+func (c *Check) NoteBlocked(b *body.Request) {
+	content, complete := b.Unfiltered()
+	whole := complete || !body.Exists(c.head.HTTP)
+	if whole && len(c.head.HTTP.Trailer) == 0 && c.caller.IsVerified() {
+		c.blocked = c.guessOfHead().With(content)
+	}
+}
+
+// isRejectedRead reports whether a service has responded with 401 to a verified caller's GET or HEAD, which had no
+// body and was not for a login.
+func (c *Check) isRejectedRead() bool {
+	rec := c.record
+	switch {
+	case rec.Origin != response.FromUpstream || rec.Status != http.StatusUnauthorized:
+		return false
+	case rec.Method != http.MethodGet && rec.Method != http.MethodHead:
+		return false
+	case body.Exists(c.head.HTTP) || !c.caller.IsVerified():
+		return false
+	}
+	return !c.isLoginForAnyMethod(c.head.Path) && !slices.ContainsFunc(c.otherPaths, c.isLoginForAnyMethod)
+}
+
+// isLoginForAnyMethod also finds paths such as /otp, at which isLogin suspects only a POST.
+func (c *Check) isLoginForAnyMethod(path string) bool {
+	return c.isLogin(path) || c.rules.detector.IsLogin(http.MethodPost, path)
+}
+
+// guessOfHead identifies the head of a verified caller's request. The caller's name stands for its credential, which
+// may be renewed. Only a token in Authorization is still in the head; authentication has removed the others.
+func (c *Check) guessOfHead() detector.Guess {
+	r := c.head.HTTP
+	who := c.caller
+	texts := []string{
+		who.Tenant, who.Identity.GlobalSubject(), who.KeyID(),
+		r.Method, c.head.Origin.Scheme, c.head.Origin.Host, r.Host, r.RequestURI,
+	}
+	token, _, _ := auth.BearerToken(r.Header) // with an error there is no token
+	tokenIsVerified := token != "" && token == who.Credential.Text
+	for _, name := range slices.Sorted(maps.Keys(r.Header)) {
+		if ignoredFields.Has(name) || (name == "Authorization" && tokenIsVerified) {
+			continue
+		}
+		for _, value := range r.Header[name] {
+			texts = append(texts, name, value)
+		}
+	}
+	guess := detector.GuessOf(texts)
+	if certificate := c.head.ClientCertificate(); certificate != nil {
+		return guess.With(certificate.Raw)
+	}
+	return guess
+}
