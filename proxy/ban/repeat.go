@@ -56,7 +56,7 @@ func (c *Check) isLoginForAnyMethod(path string) bool {
 }
 
 // guessOfHead identifies the head of a verified caller's request. The caller's name stands for its credential, which
-// may be renewed. Only a token in Authorization is still in the head; authentication has removed the others.
+// may be renewed. So a verified bearer token is left out; authentication has removed keys and session cookies.
 func (c *Check) guessOfHead() detector.Guess {
 	r := c.head.HTTP
 	who := c.caller
