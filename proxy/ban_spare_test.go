@@ -133,7 +133,8 @@ func TestASparedGuesserIsBannedWithinItsTenant(t *testing.T) {
 	for _, tenant := range []string{"acme", "globex"} {
 		token := "Authorization: " + g.token(issuer.Claims{Tenant: tenant, Subject: "eve"})
 		guesses := 0
-		for guesses < 200 && g.get(fmt.Sprint("/api/pin?n=", guesses), fromOffice, token).StatusCode == http.StatusUnauthorized {
+		guess := func() int { return g.get(fmt.Sprint("/api/pin?n=", guesses), fromOffice, token).StatusCode }
+		for guesses < 200 && guess() == http.StatusUnauthorized {
 			guesses++
 			testkit.Await(t, "the request has ended", func() bool { return g.serving.Load() == 0 })
 		}
