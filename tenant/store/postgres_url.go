@@ -51,12 +51,12 @@ func parsePostgresURL(address string) ([]*pgx.ConnConfig, error) {
 	}
 	var configs []*pgx.ConnConfig
 	for _, ways := range hosts {
-		c := config.Copy()
-		c.Host = ways[0].Host
-		c.Port = ways[0].Port
-		c.TLSConfig = ways[0].TLSConfig
-		c.Fallbacks = ways[1:]
-		configs = append(configs, c)
+		config.Host = ways[0].Host
+		config.Port = ways[0].Port
+		config.TLSConfig = ways[0].TLSConfig
+		config.Fallbacks = ways[1:]
+		// Copy comes last, because the driver drops the client certificate if the TLSConfig of a copy is replaced.
+		configs = append(configs, config.Copy())
 	}
 	return configs, nil
 }

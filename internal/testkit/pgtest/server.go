@@ -94,23 +94,39 @@ func prepare(t testing.TB) *Server {
 	}
 	if os.Geteuid() == 0 { // PostgreSQL refuses to run as root
 		s.as = nobody(t)
-		if err := os.Chown(s.dir, int(s.as.Uid), int(s.as.Gid)); err != nil {
-			t.Fatal(err)
-		}
 	}
+	s.own(s.dir)
 	_, s.port, _ = strings.Cut(testkit.FreeAddr(t), ":")
 	s.URL = "postgres://sluice@127.0.0.1:" + s.port + "/postgres?sslmode=disable&connect_timeout=2"
 	return s
 }
 
+// own gives a file to the user that runs the server.
+func (s *Server) own(path string) {
+	s.t.Helper()
+	if s.as == nil {
+		return
+	}
+	if err := os.Chown(path, int(s.as.Uid), int(s.as.Gid)); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
 func start(t testing.TB) *Server {
+	t.Helper()
+	s := create(t)
+	s.Run()
+	return s
+}
+
+// create returns a server that has an empty database, and does not run yet.
+func create(t testing.TB) *Server {
 	t.Helper()
 	s := prepare(t)
 	initdb := s.command("initdb", "-D", filepath.Join(s.dir, "data"), "-U", "sluice", "-A", "trust", "--no-sync", "-E", "UTF8", "--locale=C")
 	if out, err := initdb.CombinedOutput(); err != nil {
 		t.Fatalf("pgtest: initdb: %v\n%s", err, out)
 	}
-	s.Run()
 	return s
 }
 
