@@ -156,8 +156,10 @@ fmt: ## Format all Go files.
 	gofmt -w $(GO_FILES)
 tidy: ## Tidy go.mod, and carry its versions over to the modules of the tests and tools.
 	for module in . test test/tools; do $(GO) mod tidy -C $$module; done
-vuln: ## List known vulnerabilities in linked code (needs the vulnerability database).
-	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./cmd/sluice
+# It reads the source, because a stripped binary does not show which functions are linked.
+vuln: ## List known vulnerabilities in the code that make dist links with this Go (needs the vulnerability database).
+	for arch in amd64 arm64; do \
+	  $(GO) run -exec "env GOOS=linux GOARCH=$$arch" golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./cmd/sluice; done
 generate: ## Rewrite generated documents (configuration, metrics).
 	$(GO) test ./conf ./telemetry ./proxy/reject -run 'Doc|Reference|Generated' -update
 ui: $(MODULES) ## Build the admin UI's types and bundle from its sources (needs Node; make build does not).

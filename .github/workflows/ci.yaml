@@ -84,8 +84,10 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26" # its newest patch; go.mod names only the oldest Go that can build sluice
+          check-latest: true
           cache: false
+      - run: make vuln # again, because it checks the standard library of the Go that runs it
       - name: Build, and sign if the repository has the secret RELEASE_KEY
         env:
           RELEASE_KEY: ${{ secrets.RELEASE_KEY }}
