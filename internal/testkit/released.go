@@ -11,11 +11,17 @@ import (
 	"sluice/internal/testkit/long"
 )
 
-// LastRelease is the commit of the newest release. Only long runs use older ones.
-const LastRelease = "60e6cc9"
+// The commits of the releases that every run uses. Only long runs use the others.
+const (
+	// LastRelease is the newest release.
+	LastRelease = "7d16e93"
+	// Release07 is 0.7.0. It is the last release that has no side limits, does not report who holds the slots of a
+	// service, and bans a subject across tenants.
+	Release07 = "60e6cc9"
+)
 
 // Releases are the commits of all released versions, the oldest first.
-var Releases = []string{"056493c", "ac9e0d1", "0516d32", "30eff10", "35aad04", "b64c779", LastRelease}
+var Releases = []string{"056493c", "ac9e0d1", "0516d32", "30eff10", "35aad04", "b64c779", Release07, LastRelease}
 
 // releases has a func() (string, error) for each commit, which builds it once.
 var releases sync.Map

@@ -1,6 +1,6 @@
 // Prebuild compiles the programs that integration tests run beside the gateway, so that no compiler competes with the
-// tests: the last release, or all of them, and the tools of the module test. Run it in the root of the checkout, with
-// the GOFLAGS and CGO_ENABLED of the tests:
+// tests: the releases that every run uses, or all of them, and the tools of the module test. Run it in the root of the
+// checkout, with the GOFLAGS and CGO_ENABLED of the tests:
 //
 //	go run ./internal/testkit/prebuild [-all]
 package main
@@ -17,7 +17,7 @@ import (
 func main() {
 	all := flag.Bool("all", false, "build all releases")
 	flag.Parse()
-	commits := []string{testkit.LastRelease}
+	commits := []string{testkit.Release07, testkit.LastRelease}
 	if *all {
 		commits = testkit.Releases
 	}

@@ -195,8 +195,7 @@ func TestCommandsKeepSideLimits(t *testing.T) {
 
 func TestAnEarlierReleaseTakesNoSideLimitForAQuota(t *testing.T) {
 	t.Parallel()
-	const lastWithoutSideLimits = "60e6cc9" // 0.7.0
-	sluice, released := testkit.Sluice(t), testkit.Released(t, lastWithoutSideLimits)
+	sluice, released := testkit.Sluice(t), testkit.Released(t, testkit.Release07)
 	p := newPlatform(t, 3, "")
 	g, rolledBack, old := p.Nodes[0], p.Nodes[1], p.Nodes[2]
 	old.Command.Path = released

@@ -34,9 +34,6 @@ services: {app: {upstreams: ["{{.Upstream}}"], capacity: {requests: 2, wait: 1ms
 routes: [{path: /report, service: app}]
 `
 
-// releaseWithoutHolders is 0.7.0, the last one that does not report who holds the slots of a service.
-const releaseWithoutHolders = "60e6cc9"
-
 func TestOnlyOperatorsLearnWhoHoldsTheSlots(t *testing.T) {
 	t.Parallel()
 	finished := make(chan struct{})
@@ -47,7 +44,7 @@ func TestOnlyOperatorsLearnWhoHoldsTheSlots(t *testing.T) {
 		Nodes: 3, Config: neighbourConfig, Vars: map[string]any{"Issuer": ids, "Upstream": service.URL},
 	})
 	busy, idle, old := c.Nodes[0], c.Nodes[1], c.Nodes[2]
-	old.Command.Path = testkit.Released(t, releaseWithoutHolders)
+	old.Command.Path = testkit.Released(t, testkit.Release07)
 	c.Start()
 	gateways.AwaitMembers(t, c.Nodes)
 

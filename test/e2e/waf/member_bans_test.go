@@ -12,15 +12,12 @@ import (
 	"sluice/test/internal/gateways"
 )
 
-// beforeMembers is the last release that counts and bans a subject across tenants.
-const beforeMembers = "60e6cc9"
-
 func TestCountsAndBansOfMembersWorkBesideAnOlderNode(t *testing.T) {
 	t.Parallel()
 	nodes, i := startBanNodes(t, 2)
 	current, older := nodes[0], nodes[1]
 	older.Kill()
-	older.Command.Path = testkit.Released(t, beforeMembers)
+	older.Command.Path = testkit.Released(t, testkit.Release07)
 	older.Start()
 	gateways.AwaitMembers(t, nodes)
 

@@ -135,7 +135,7 @@ func readReleasedPlans(t *testing.T, commit string) {
 		t.Errorf("the yearly limit and its reserves have used %v, want %v", got, want)
 	}
 	for file, command := range map[string]string{
-		"EXPORT.yaml": "export", "USAGE.csv": "usage --from 2026-01-01 --to 2027-01-01 --by day,tenant,route -o csv",
+		"EXPORT.yaml": "export", "USAGE.csv": "usage --from 2026-10-01 --to 2027-06-01 --by day,tenant,route -o csv",
 	} {
 		if out, _, code := cli.Run(t, append(strings.Fields(command), "-c", g.Config)...); code != 0 || out != read(file) {
 			t.Errorf("%s: exit %d, %s\nwant %s", command, code, out, read(file))

@@ -22,7 +22,7 @@ type step struct {
 
 // Targets of make that several suites need.
 const (
-	prebuilt      = "prebuilt" // the binary, the last release, and the tools of the tests
+	prebuilt      = "prebuilt" // the binary, the releases that every run uses, and the tools of the tests
 	olderReleases = "older-releases"
 )
 
