@@ -17,6 +17,7 @@ type jsonState struct {
 	pair      verdict // for the value in {"name": "password", "value": …}
 	dropping  int     // depth of the container that is being removed; 0: none
 	nested    int     // how many JSON strings this document is within
+	atErrors  bool    // the last key is one for validation errors
 	hasErrors bool    // the document lists validation errors
 	name      [16]byte
 	nameLen   int
@@ -35,9 +36,7 @@ func (s *Stream) stepJSON(dst, src []byte, final bool) ([]byte, int) {
 			if j.dropping == 0 && (j.verdict.isSecret() || partsOfName) && s.r.on.has(Field) {
 				j.dropping = len(j.stack) + 1
 			}
-			if c == '[' && listsErrors(j.name[:j.nameLen]) {
-				j.hasErrors = true
-			}
+			j.hasErrors = j.hasErrors || j.atErrors
 			j.stack = append(j.stack, c)
 			j.key = c == '{'
 			if j.key {
@@ -61,6 +60,7 @@ func (s *Stream) stepJSON(dst, src []byte, final bool) ([]byte, int) {
 			}
 		case ',':
 			j.key = len(j.stack) > 0 && j.stack[len(j.stack)-1] == '{'
+			j.atErrors = false
 			if j.key {
 				j.verdict = unknown
 			}
@@ -176,6 +176,7 @@ func (s *Stream) jsonString(dst, raw []byte) []byte {
 		if string(j.name[:j.nameLen]) == "value" && j.pair != unknown {
 			j.verdict = j.pair
 		}
+		j.atErrors = listsErrors(text)
 		if j.hasErrors && string(text) == "input" {
 			j.verdict = secret
 		}

@@ -8,13 +8,13 @@ import (
 // A validation error of Pydantic, and so FastAPI's 422, repeats the rejected value as "input". That may be one field,
 // or a whole body of any type, so it is always redacted. The captured request shows what may be shown of it.
 
-// listsErrors reports whether a JSON array of this name shows that the document has validation errors.
+// listsErrors reports whether a JSON array or object of this name shows that the document has validation errors.
 func listsErrors(name []byte) bool {
 	switch string(name) {
-	case "detail", "details", "error", "errors", "loc":
+	case "detail", "details", "error", "loc":
 		return true
 	}
-	return false
+	return bytes.HasSuffix(name, []byte("errors")) || bytes.HasSuffix(name, []byte("Errors"))
 }
 
 // What follows the input in the two forms in which Python prints such errors.
