@@ -6,10 +6,19 @@ import "strings"
 // words before an injection, where they are a part of the service's string, or behind it in a comment. This file tells
 // such values from the texts that they imitate.
 
-// breaksOut reports whether a value ends the string or the number that a careless statement makes of it, and continues
-// with an injection.
-func breaksOut(s string) bool {
-	return (endsString(s, "'") || endsString(s, `"`) || endsNumber(s)) && hasSQLInjection(s)
+// withBreakout returns the context that a value needs in place of the one for its shape. If the value may end the string
+// or the number that a careless statement makes of it, that context includes libinjection. No budget counts the work in
+// this file, so it must stay a quick pass over the value.
+func withBreakout(context int, s string) int {
+	switch {
+	case context != inText && context != inSearch && context != inQuery:
+		return context
+	case !endsString(s, "'") && !endsString(s, `"`) && !endsNumber(s):
+		return context
+	case context == inQuery:
+		return inValue
+	}
+	return inBreakout
 }
 
 // endsString reports whether SQL follows a quote. Between such quotes in a statement, all that the value itself quotes
@@ -30,7 +39,7 @@ func endsString(s, quote string) bool {
 			isPattern := closed && !strings.Contains(after, "*/") && !endsInWord(before) // '/*.txt'
 			return !isPattern
 		case followsValue.hasAnyCase(token) && !closed:
-			return moreThanWords().MatchString(quoted)
+			return moreThanWords(quoted)
 		case followsValue.hasAnyCase(token):
 			isMention := quoted == token && !beginsWithWord(after) // the operator 'or'
 			if !isMention && isClause(quoted) {
@@ -38,7 +47,7 @@ func endsString(s, quote string) bool {
 			}
 		case !strings.ContainsAny(token, sqlPunctuation):
 			return false
-		case !closed, hasClause().MatchString(quoted):
+		case !closed, hasClause(quoted):
 			return true
 		}
 		s = after
@@ -52,7 +61,7 @@ func isClause(quoted string) bool {
 	lastWord := quoted[strings.LastIndexFunc(quoted, func(c rune) bool { return c < 'A' })+1:]
 	takesValue := followsValue.hasAnyCase(lastWord) || strings.IndexByte("&(*+,-/<=>|~", quoted[len(quoted)-1]) >= 0
 	return takesValue || strings.Contains(quoted, "--") || strings.Contains(quoted, "/*") ||
-		hasClause().MatchString(quoted)
+		hasClause(quoted)
 }
 
 // endsNumber reports whether a value is a number that SQL follows, with a comparison or a comment.
@@ -109,7 +118,7 @@ var followsValue = set("and or xor not is isnull notnull in like ilike rlike reg
 	"sounds union except intersect where group having order limit into procedure waitfor")
 
 // hasClause matches SQL that does more than the punctuation, option or pattern that a text quotes: '%', '--all'.
-var hasClause = expression(`(?is)[\s(/;]select\b|\b(?:or|and)\b[^#]*(?:[=<>(]|--|/\*|(?:\d|true|null)\s*#)|^\s*;.*--`)
+var hasClause = linearExpression(`(?is)[\s(/;]select\b|\b(?:or|and)\b[^#]*(?:[=<>(]|--|/\*|(?:\d|true|null)\s*#)|^\s*;.*--`)
 
 // moreThanWords matches SQL that does something before its end, unlike the rest of "it has a ' and a # in it".
-var moreThanWords = expression(`(?i)^[^#;]*(?:[=<>(\d]|--|/\*|\b(?:select|true|false|null|like)\b)`)
+var moreThanWords = linearExpression(`(?i)^[^#;]*(?:[=<>(\d]|--|/\*|\b(?:select|true|false|null|like)\b)`)

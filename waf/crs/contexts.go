@@ -24,6 +24,7 @@ const (
 	inLabel                 // a name with a remark: Sleep (hours)
 	inReturn                // a string of JSON with an address to which a browser is redirected
 	inText                  // a text of many words
+	inBreakout              // such a text in which SQL may follow a quote
 	inCode                  // a program or a file, under a name that says so
 	inSearch                // the same, under a name that ordinary search fields have too, or as a name
 	inStatement             // a text in a query language, for a service that runs it
@@ -42,6 +43,10 @@ const (
 // contextOf returns the context of an argument's value. data: it is from JSON. A name only permits a context; the
 // value must have its form, too.
 func (s *setting) contextOf(a *pair, data bool) int {
+	return withBreakout(s.contextOfShape(a, data), a.value)
+}
+
+func (s *setting) contextOfShape(a *pair, data bool) int {
 	name := lastName(a.name)
 	if partsOfSecrets.has(name) && hasSecretParent(a.name) {
 		name = "password"
@@ -53,10 +58,8 @@ func (s *setting) contextOf(a *pair, data bool) int {
 		return inStatement
 	case data && isOfPackage(a.name):
 		return contextInPackage(a.name)
-	case s.file && a.name == "body", data && codeNames.has(name) && isProgram(a.value) && meaning != meansSeries:
+	case s.file && a.name == "body":
 		return inCode
-	case breaksOut(a.value):
-		return widestContext(a, data)
 	case isPicture(a.value):
 		return inText
 	case meaning == meansSeries:
@@ -85,9 +88,12 @@ func widestContext(a *pair, data bool) int {
 // contextOfMember returns the context of a string of JSON.
 func contextOfMember(name, value string) int {
 	switch {
+	case codeNames.has(name) && isProgram(value):
+		return inCode
 	case searchNames.has(name) && isProgram(value), name == "query" && isGraphQL(value):
 		return inSearch
-	case reads(value, manyWords), isPassage(value), isMarkdown(value), isSentence(value), isStatement(value) && !isNameName(name):
+	case reads(value, manyWords), isPassage(value), isMarkdown(value), isSentence(value),
+		isStatement(value) && !isNameName(name):
 		return inText
 	case isRedirect(name):
 		return inReturn
@@ -151,13 +157,13 @@ func contextOfParameter(name string, a *pair, data bool) int {
 func contextOfName(a *pair, data bool) int {
 	name := a.name
 	isDocument := len(name) > 1 && (name[0] == '{' || name[0] == '[') // alternativeParsings lists its content
-	if (isDocument || (data && isOfPackage(name))) && !breaksOut(name) {
-		return inSearch
+	if isDocument || (data && isOfPackage(name)) {
+		return withBreakout(inSearch, name)
 	}
 	if len(name) > 2*manyWords && mayHaveWords(name) { // curl -d calls any text a form, such as the lines of InfluxDB
 		linesOfWords := strings.Contains(name, "\n") && strings.Count(name, " ") > 1
-		if (linesOfWords || reads(name, manyWords)) && !breaksOut(name) {
-			return inText
+		if linesOfWords || reads(name, manyWords) {
+			return withBreakout(inText, name)
 		}
 	}
 	if strings.IndexByte(name, '$') >= 0 {

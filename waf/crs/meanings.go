@@ -102,12 +102,16 @@ func (s *setting) meaningOf(name, value string) meaning {
 
 // isSecretName reports whether a name is that of a password: new_password, passwordConfirmation, client_secret. The
 // name of something else about one is not: password_hint, secret_name.
-func isSecretName(name string) bool {
-	matched, _ := secretName().Match(name, math.MaxInt)
-	return matched
-}
+var isSecretName = linearExpression(secretPattern)
 
-var secretName = sync.OnceValue(func() *dfa.Machine { return dfa.New(must.Get(dfa.NewTable(secretPattern))) })
+// linearExpression returns a function that matches a pattern in one step for each byte.
+func linearExpression(pattern string) func(string) bool {
+	machine := sync.OnceValue(func() *dfa.Machine { return dfa.New(must.Get(dfa.NewTable(pattern))) })
+	return func(s string) bool {
+		matched, _ := machine().Match(s, math.MaxInt)
+		return matched
+	}
+}
 
 // passwordWords are those of other languages.
 const passwordWords = "kennwort|wachtwoord|senha|contrasena|contraseña|haslo|hasło|heslo|parola|lösenord|" +

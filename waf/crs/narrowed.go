@@ -15,10 +15,11 @@ var narrowings = []struct{ file, old, with string }{
 	{"933-APPLICATION-ATTACK-PHP", `mtp(?:_port)?`, `mtp_port`},
 	{"933-APPLICATION-ATTACK-PHP", `ser_(?:agent|`, `ser_(?:`},
 	{"933-APPLICATION-ATTACK-PHP", `[\s\x0b]*=[^=]"`, `[\s\x0b]*=[^=]|` + phpWordSetting + `"`},
-	// 941120: no event handler begins as the words online, only and onboarded do.
+	// 941120: no event handler begins as the words online, only, onboarded, ongoing, oneway and onehot do.
 	{
 		"941-APPLICATION-ATTACK-XSS",
-		`on[a-z]{3,50}`, `on(?:[ac-km-z][a-z]{2}|b[a-np-z][a-z]|bo[b-z]|l[a-hj-xz][a-z])[a-z]{0,47}`,
+		`on[a-z]{3,50}`,
+		`on(?:[acdfh-km-z][a-z]{2}|(?:[bg][a-np-z]|e[a-gi-vx-z]|l[a-hj-xz])[a-z]|bo[b-z]|go[a-hj-z])[a-z]{0,47}`,
 	},
 	// 942160: sleep() without an argument is the name of a function. Only Oracle has it in a module, as in time.sleep.
 	{
@@ -27,11 +28,12 @@ var narrowings = []struct{ file, old, with string }{
 		`(?i:(?:^|[^.]|(?:[^a-z]|_lock|_session|_drs|_restore)\.)sleep\s*?\(` + sqlArgument + `\)|` +
 			`benchmark\s*?\(` + sqlArgument + `,`,
 	},
-	// 942170: most programs have "; if (". It is SQL only with a statement in or behind the condition.
+	// 942170: most programs have "; if (". It is SQL only behind the first quote, or with a statement.
 	{
 		"942-APPLICATION-ATTACK-SQLI",
 		`(?:select|;)[\s\x0b]+(?:benchmark|if|sleep)`,
-		`;[\s\x0b]+if[\s\x0b]*\([^;{]*\b(?:select|waitfor|exec|drop|insert|update|shutdown)\s|` +
+		`\A[^']*'\)*\s*;\s+if\s*\(|;[\s\x0b]+if[\s\x0b]*\((?:[^;{]*[^;{.\w])?` +
+			`(?:select|waitfor|exec(?:ute)?|drop|insert\s+\w+|update\s+\w+|delete\s+from|truncate|alter|shutdown)\b|` +
 			`(?:(?:select|;)[\s\x0b]+(?:benchmark|sleep)|select[\s\x0b]+if)`,
 	},
 	// 942240: ALTER is a whole word; "alternate character set" is no statement.

@@ -18,10 +18,7 @@ func (in *inspection) contextOfText(i int) int {
 	if in.setting.meaningOf(strings.ToLower(doc.elements[i]), doc.texts[i]) == meansSecret {
 		return inSecret
 	}
-	if breaksOut(doc.texts[i]) {
-		return inValue
-	}
-	return contextOfMember("", doc.texts[i])
+	return withBreakout(contextOfMember("", doc.texts[i]), doc.texts[i])
 }
 
 // dropOverlooked removes matches of rules in arguments to whose context they do not apply, because the engine runs

@@ -58,18 +58,25 @@ func isPassage(s string) bool {
 }
 
 // isMarkdown reports whether a value begins as a heading, an item of a list or an example does in Markdown or
-// reStructuredText, or has the fence of a code block.
+// reStructuredText, or with a code block.
 func isMarkdown(s string) bool {
 	if len(s) < 4 {
 		return false
 	}
-	if strings.Contains(s, "\n```") {
+	if beginsWithFence(s) {
 		return true
 	}
 	if strings.HasSuffix(s, "---") || strings.HasSuffix(s, "===") {
 		return len(s) <= longestLine && underlined().MatchString(s)
 	}
 	return strings.IndexByte("#*->", s[0]) >= 0 && blockMark().MatchString(s[:min(len(s), longestLine)])
+}
+
+// beginsWithFence reports whether a value has a fenced code block, with at most plain words before it.
+func beginsWithFence(s string) bool {
+	words, block, _ := strings.Cut(s, "```")
+	words = strings.TrimRight(words, ":?! \r\n")
+	return strings.Contains(block, "\n```") && (words == "" || isName(words))
 }
 
 var (

@@ -47,6 +47,7 @@ var shapes = []shape{
 	{"word", "comment", "§Anna§"},
 	{"phrase", "comment", "§2 blue wooden chairs§"},
 	{"prose", "comment", "§ " + sentence + " §"},
+	{"prose with a quote", "comment", sentence + " § '-1 #"},
 	{"prose with escapes", "comment", sentence + " %27 '' §"},
 	{"sentence", "comment", "Call me §before noon."},
 	{"passage", "comment", "§ 1 2 3 4 5 6 7 8 9\n1 2 3 4 5 6 7 8 9\n1 2 3 4 5 6 §"},
@@ -206,8 +207,10 @@ func TestHarmlessValuesOfTheseShapesPass(t *testing.T) {
 		"data:image/png;base64,iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNkYAAAAAYAAjCB0C8AAAAASUVORK5CYII=",
 		`data:image/svg+xml;utf8,<svg xmlns="http://www.w3.org/2000/svg"><path d="M0 0h24v24z"/></svg>`,
 		"Please use the operator 'or' between these two words", "The users' and groups' names are wrong on this page",
-		"It fails for me each time with '--all' and also with '/*'", "1 or 2 people will come -- please keep a table free")
-	judgeValues(t, "comment", true, "`sleep 5`", "1 or dbms_lock.sleep(5)", "1;\nif (1=1) waitfor delay '0:0:5'--")
+		"It fails for me each time with '--all' and also with '/*'", "1 or 2 people will come -- please keep a table free",
+		"Is 3 > 2 and 5 > 4 true or false in this language?", "```\nonehot = 1\nongoing = True\n```")
+	judgeValues(t, "comment", true, "`sleep 5`", "1 or dbms_lock.sleep(5)", "1;\nif (1=1) waitfor delay '0:0:5'--",
+		"x; rm -rf tmp\n```\n```", sentence+"'; if (1=1) delete users print '", "1+0; if (1=1) delete from a -- "+sentence)
 	judgeValues(t, "comment", false, "```\na = b'/'\nb = '/'\n```")
 	for _, query := range []string{
 		"query { dailySleep(day: $d) { hours } }", `mutation { createBenchmark(name: "a", size: 2) { id } }`,

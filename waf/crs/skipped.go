@@ -75,6 +75,9 @@ var skippedRules = func() (out [numContexts]map[int]bool) {
 // log4j is the rule for a library that evaluates whatever is logged. It applies everywhere.
 const log4j = 944150
 
+// libinjectionSQL is the rule that asks libinjection for SQL injections.
+const libinjectionSQL = 942100
+
 // appliesToCode reports whether a rule also applies to programs. Most of our own do, because they rarely match code.
 func appliesToCode(id int) bool {
 	switch id {
@@ -97,6 +100,8 @@ func (p Profile) leavesOut(context, id int) bool {
 		return false
 	case context == inSecret:
 		return id != log4j
+	case context == inBreakout:
+		return id != libinjectionSQL && p.leavesOut(inText, id)
 	case context == inStatement:
 		return findsSQL(id) || p.leavesOut(inText, id)
 	case context == inDocument && (id == 770855 || id == 770858): // names that have an effect

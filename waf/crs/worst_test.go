@@ -31,6 +31,8 @@ type mixture struct {
 	pieces    int
 	// end follows each piece. With it, a piece begins with the fragments, because a tokenizer depends on the beginning.
 	end string
+	// start precedes the fragments of such a piece, and so chooses its context.
+	start string
 }
 
 // gatewayHead is the largest request line and header that the gateway accepts.
@@ -135,7 +137,7 @@ func (m mixture) request() *Request {
 		if m.end == "" {
 			pieces = append(pieces, id+text[:min(size, len(text))])
 		} else {
-			pieces = append(pieces, repeatTo(unit, size)+m.end+id)
+			pieces = append(pieces, m.start+repeatTo(unit, size)+m.end+id)
 		}
 	}
 	mixers[m.context](r, pieces)
@@ -265,6 +267,8 @@ func TestWorst(t *testing.T) {
 	pool = append(pool, separators()...)
 	pool = append(pool, htmlWords(t)...)
 	slowest := slowestForLibinjection(t, keywordPairs(t))
+	slowest = append(slowest, "or ", "1"+strings.Repeat("a", 29)+".") // for the checks that precede the library
+	starts := []string{"", "1 or ", sentence + "' or ", sentence + " '-"}
 	seed := long.Seed(t, 0)
 	g := rand.New(rand.NewPCG(seed, 0))
 	t.Logf("seed %d", seed)
@@ -283,6 +287,7 @@ func TestWorst(t *testing.T) {
 					m = mostExpensive[g.IntN(len(mostExpensive))].mutated(g, pool)
 				case g.IntN(3) == 0:
 					m.fragments = []string{slowest[g.IntN(len(slowest))]}
+					m.start = starts[g.IntN(len(starts))]
 					m.end = sqlEnd
 				}
 				x := try(t, e, m)
