@@ -12,7 +12,7 @@ func TestRejectedInputsAreRedacted(t *testing.T) {
 		{`{"detail":[{"loc":["body","pin"],"input":§,"ctx":{"ge":9}}]}`, `4711`, `"` + mark + `"`},
 		{`{"detail":[{"input":§,"loc":["body"]},{"input":§}]}`, `{"a":["tulip"]}`, `"` + mark + `"`},
 		{`{"errors":[{"field":"pin","input":"§"}]}`, `tulip`, mark},
-		{`{"validation_errors":{"pin":{"input":"§"}}}`, `tulip`, mark},
+		{`{"validation_errors":{"0":{"input":"§"}}}`, `tulip`, mark},
 		{`{"faults":[{"loc":["query","q"],"input":"§"}]}`, `tulip`, mark},
 		{`{"detail":"[{\"loc\":[\"pin\"],\"input\":\"§\"}]"}`, `tulip`, mark},
 		{`{"detail":"pin\n  Too short [type=too_short, input_value=§, input_type=str]"}`, `'a, b'`, mark},
