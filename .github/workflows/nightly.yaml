@@ -20,7 +20,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26" # make vuln checks the Go that releases are built with
+          check-latest: true
           cache: false
       - id: list
         run: |
