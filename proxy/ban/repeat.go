@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 
 	"sluice/internal/fieldname"
 	"sluice/proxy/authz"
@@ -20,19 +21,30 @@ import (
 // X-Forwarded headers are compared, because some of them carry credentials.
 var ignoredFields = slices.Concat(authz.ChangingFields, fieldname.Patterns{
 	"Request-Id", "X-Correlation-Id", "X-Amz-Cf-Id", "X-Azure-Ref", "Fly-Request-Id",
+	"X-Appgw-Trace-Id", "X-Ms-Client-Request-Id", "X-Trace-Id", "X-Varnish", "X-Vercel-Id",
 	"Uber-Trace-Id", "Newrelic", "Elastic-Apm-Traceparent", "X-Request-Start",
 	"Forwarded", "X-Forwarded-For", "Via", "X-Real-Ip", "Cf-Connecting-Ip", "True-Client-Ip",
 	"Cloudfront-Viewer-Address", "X-Envoy-External-Address",
 })
 
 // NoteBlocked identifies a request that the firewall has rejected before any of it was forwarded. If the firewall has
-// not read the whole body, the request cannot be compared, and counts every time.
+// not read the whole body, or has found an attack in an ignored header, the request cannot be compared, and counts
+// every time.
 func (c *Check) NoteBlocked(b *body.Request) {
+	if found := c.record.WAF; found == nil || slices.ContainsFunc(found.Parts, isIgnoredPart) {
+		return
+	}
 	content, complete := b.Unfiltered()
 	whole := complete || !body.Exists(c.head.HTTP)
 	if whole && len(c.head.HTTP.Trailer) == 0 && c.caller.IsVerified() {
 		c.blocked = c.guessOfHead().With(content)
 	}
+}
+
+// isIgnoredPart reports whether the part of a request in which a rule has matched is one of ignoredFields.
+func isIgnoredPart(part string) bool {
+	variable, name, _ := strings.Cut(part, ":")
+	return strings.HasPrefix(variable, "REQUEST_HEADERS") && ignoredFields.Has(name)
 }
 
 // isRejectedRead reports whether a service has responded with 401 to a verified caller's GET or HEAD, which had no
