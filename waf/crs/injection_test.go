@@ -63,6 +63,13 @@ func TestEachChainOfKeywordsIsAnInjection(t *testing.T) {
 	}
 }
 
+// A keyword may begin at each letter of such a part, and looking all of them up would cost more than the check.
+func TestAHugeWordOfDottedNumbersIsAnInjection(t *testing.T) {
+	if _, fingerprint := prefilter.IsSQLi(repeatTo("1aaaaaaaaaaaaaaa.", 64<<10)); fingerprint != "X" {
+		t.Errorf("got the fingerprint %q, want X", fingerprint)
+	}
+}
+
 func TestLongWordsAreNoSQLInjection(t *testing.T) {
 	noise := make([]byte, 96<<10)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)

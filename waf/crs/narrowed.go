@@ -33,7 +33,7 @@ var narrowings = []struct{ file, old, with string }{
 		"942-APPLICATION-ATTACK-SQLI",
 		`(?:select|;)[\s\x0b]+(?:benchmark|if|sleep)`,
 		`\A[^']*'\)*\s*;\s+if\s*\(|;[\s\x0b]+if[\s\x0b]*\((?:[^;{]*[^;{.\w])?` +
-			`(?:select|waitfor|exec(?:ute)?|drop|insert\s+\w+|update\s+\w+|delete\s+from|truncate|alter|shutdown)\b|` +
+			sqlStatement + `|` +
 			`(?:(?:select|;)[\s\x0b]+(?:benchmark|sleep)|select[\s\x0b]+if)`,
 	},
 	// 942240: ALTER is a whole word; "alternate character set" is no statement.
@@ -44,6 +44,10 @@ var narrowings = []struct{ file, old, with string }{
 		"(?i)[\\\"'`][\\[\\{][^#\\]\\}]*[\\]\\}]+[\\\"'`]|", `(?i)[\"'][\[\{][^#\]\}]*[\]\}]+[\"']|`,
 	},
 }
+
+// sqlStatement matches the beginning of a statement, and no variable or function of the same name.
+const sqlStatement = `(?:(?:select|waitfor|exec(?:ute)?|drop|truncate|alter|insert|update)\s+[\w@*(\[]|select\(\d|` +
+	`exec\(\s*['@]|delete\s+from\b|shutdown\s*(?:--|with\b))`
 
 // sqlArgument matches any argument but a named one of GraphQL, as in dailySleep(day: 1).
 const sqlArgument = `\s*(?:\w+\s*|(?:[^\s)a-z_]|\w+\s*(?:[^\w\s:]|:[:=])|\w+\s+\w).*?)`

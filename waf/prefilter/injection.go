@@ -37,10 +37,17 @@ const (
 // any host name, consist of keywords only.
 func maxRereadBytes(s string) int { return freeKeywords*len(s) + 16<<10 }
 
+// maxLookups bounds the work of finding the keywords in s. A dotted name needs one lookup for each part.
+func maxLookups(s string) int { return len(s)/4 + 4<<10 }
+
 // rereadsTooMuch reports whether libinjection may read more than maxRereadBytes again.
 func rereadsTooMuch(s string) bool {
-	if bytes, _ := estimateRereading(s); bytes <= maxRereadBytes(s) {
+	mostBytes, lookups := estimateRereading(s)
+	if mostBytes <= maxRereadBytes(s) {
 		return false
+	}
+	if lookups > maxLookups(s) {
+		return true
 	}
 	bytes := 0
 	for p := range wordParts(s) {
@@ -151,7 +158,7 @@ func isKeyword(word string) bool {
 func sqlCost(s string) int {
 	bytes, lookups := estimateRereading(s)
 	cost := tokenByToken(s) + rereadBytePrice*min(bytes, maxRereadBytes(s))
-	if bytes > maxRereadBytes(s) {
+	if bytes > maxRereadBytes(s) && lookups <= maxLookups(s) {
 		cost += lookupPrice * lookups
 	}
 	return cost
