@@ -64,8 +64,8 @@ func TestEachChainOfKeywordsIsAnInjection(t *testing.T) {
 }
 
 // A keyword may begin at each letter of such a part, and looking all of them up would cost more than the check.
-func TestAHugeWordOfDottedNumbersIsAnInjection(t *testing.T) {
-	if _, fingerprint := prefilter.IsSQLi(repeatTo("1aaaaaaaaaaaaaaa.", 64<<10)); fingerprint != "X" {
+func TestALongWordOfDottedNumbersIsAnInjection(t *testing.T) {
+	if _, fingerprint := prefilter.IsSQLi(repeatTo("1aaaaaaaaaaaaaaa.", 2<<10)); fingerprint != "X" {
 		t.Errorf("got the fingerprint %q, want X", fingerprint)
 	}
 }

@@ -32,7 +32,7 @@ var narrowings = []struct{ file, old, with string }{
 	{
 		"942-APPLICATION-ATTACK-SQLI",
 		`(?:select|;)[\s\x0b]+(?:benchmark|if|sleep)`,
-		`\A[^']*'\)*\s*;\s+if\s*\(|;[\s\x0b]+if[\s\x0b]*\((?:[^;{]*[^;{.\w])?` +
+		`\A[^']*'\)*\s*;\s+if\s*\(|;[\s\x0b]+if[\s\x0b]*\((?:[^;{]*[()])?\s*(?:begin\s+|else\s+)?` +
 			sqlStatement + `|` +
 			`(?:(?:select|;)[\s\x0b]+(?:benchmark|sleep)|select[\s\x0b]+if)`,
 	},
@@ -45,9 +45,9 @@ var narrowings = []struct{ file, old, with string }{
 	},
 }
 
-// sqlStatement matches the beginning of a statement, and no variable or function of the same name.
-const sqlStatement = `(?:(?:select|waitfor|exec(?:ute)?|drop|truncate|alter|insert|update)\s+[\w@*(\[]|select\(\d|` +
-	`exec\(\s*['@]|delete\s+from\b|shutdown\s*(?:--|with\b))`
+// sqlStatement matches the beginning of a statement: a keyword and an operand.
+const sqlStatement = `(?:(?:select|waitfor|exec(?:ute)?|drop|truncate|alter|insert|update)(?:\s+[\w@*(\[]|\s*/\*)|` +
+	`select\(\d|exec\(\s*['@]|delete\s+from\b|shutdown\s*(?:--|with\b))`
 
 // sqlArgument matches any argument but a named one of GraphQL, as in dailySleep(day: 1).
 const sqlArgument = `\s*(?:\w+\s*|(?:[^\s)a-z_]|\w+\s*(?:[^\w\s:]|:[:=])|\w+\s+\w).*?)`

@@ -204,6 +204,7 @@ func TestHarmlessValuesOfTheseShapesPass(t *testing.T) {
 		"```python\nprint(1)\n```\nWhy does this fail?", "```sh\nmake test\n```", "Try:\n```bash\npip install fastapi\n```",
 		"```python\nimport time\ntime.sleep(1)\n```", "```js\nlet a = next();\nif (a) go();\n```",
 		"```js\nnext();\nif (mode === 'select' || !drop) execute(a);\n```",
+		"```js\nnext();\nif (!a) throw new Error('update failed');\n```",
 		"---\nsteps:\n  - run: make test && ./deploy.sh\n",
 		"data:image/png;base64,iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNkYAAAAAYAAjCB0C8AAAAASUVORK5CYII=",
 		`data:image/svg+xml;utf8,<svg xmlns="http://www.w3.org/2000/svg"><path d="M0 0h24v24z"/></svg>`,

@@ -37,8 +37,9 @@ const (
 // any host name, consist of keywords only.
 func maxRereadBytes(s string) int { return freeKeywords*len(s) + 16<<10 }
 
-// maxLookups bounds the work of finding the keywords in s. A dotted name needs one lookup for each part.
-func maxLookups(s string) int { return len(s)/4 + 4<<10 }
+// maxLookups bounds the work of finding the keywords in s. A dotted name needs one lookup for each part. The
+// constant is small, because each value of a request gets it.
+func maxLookups(s string) int { return len(s)/4 + 128 }
 
 // rereadsTooMuch reports whether libinjection may read more than maxRereadBytes again.
 func rereadsTooMuch(s string) bool {
