@@ -114,11 +114,12 @@ func endsInWord(s string) bool { return s != "" && beginsWithWord(s[len(s)-1:]) 
 const sqlPunctuation = "!#%&*+,-/:;<=>^|"
 
 // followsValue are the words that may follow a value in SQL.
-var followsValue = set("and or xor not is isnull notnull in like ilike rlike regexp glob between collate escape div mod " +
-	"sounds union except intersect where group having order limit into procedure waitfor")
+var followsValue = set("and or xor not is isnull notnull in like ilike rlike regexp glob between collate " +
+	"escape div mod sounds union except intersect where group having order limit into procedure waitfor")
 
 // hasClause matches SQL that does more than the punctuation, option or pattern that a text quotes: '%', '--all'.
-var hasClause = linearExpression(`(?is)[\s(/;]select\b|\b(?:or|and)\b[^#]*(?:[=<>(]|--|/\*|(?:\d|true|null)\s*#)|^\s*;.*--`)
+var hasClause = linearExpression(`(?is)[\s(/;]select\b|` +
+	`\b(?:or|and)\b[^#]*(?:[=<>(]|--|/\*|(?:\d|true|null)\s*#)|^\s*;.*--`)
 
 // moreThanWords matches SQL that does something before its end, unlike the rest of "it has a ' and a # in it".
 var moreThanWords = linearExpression(`(?i)^[^#;]*(?:[=<>(\d]|--|/\*|\b(?:select|true|false|null|like)\b)`)

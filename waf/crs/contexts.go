@@ -245,8 +245,9 @@ var (
 	// searchNames are names of members that contain programs or queries for some services, and a few words for others.
 	searchNames = set("query filter where source")
 	// codeNames are names of members that contain programs or queries.
-	codeNames = set("predicate formula condition code source_code script expr expression statement command cmd patch diff readme")
-	isFilter  = set("filters where selector")
+	codeNames = set("predicate formula condition code source_code script expr expression statement " +
+		"command cmd patch diff readme")
+	isFilter = set("filters where selector")
 	// isReturn are names of arguments with the next address of a browser, beside those that contain redirect or
 	// return.
 	isReturn = set("next continue relaystate origin dl urlref referrer referer documenturl document-uri blocked-uri openurl pageurl page_url success_url cancel_url successurl cancelurl callback_url callbackurl")

@@ -222,7 +222,9 @@ func TestHarmlessValuesOfTheseShapesPass(t *testing.T) {
 	}
 	document := `{"a":"javascript: fix lint","b":"https://a.example/?v=4","c":"Sleep (hours)"}`
 	judge(t, post("/hooks", typeForm, "payload="+url.QueryEscape(document)), false)
-	for _, literal := range []string{"In progress", "in-person", "Not started", "OR", "Order%", "%union%", "#fff", "--", ""} {
+	for _, literal := range []string{
+		"In progress", "in-person", "Not started", "OR", "Order%", "%union%", "#fff", "--", "",
+	} {
 		statement := "SELECT a FROM b WHERE c = '" + literal + "' OR d = 'e' UNION SELECT 1"
 		for _, r := range withArgument("/query", "q", statement) {
 			judge(t, r, false)
@@ -234,7 +236,9 @@ func TestHarmlessValuesOfTheseShapesPass(t *testing.T) {
 func TestExclusionsForCode(t *testing.T) {
 	e := ruleSetOf(t, Profile{Paranoia: 1, Second: true})
 	var list []Exception
-	for _, tag := range []string{"attack-xss", "attack-rce", "attack-sqli", "attack-lfi", "attack-injection-php", "attack-protocol"} {
+	for _, tag := range []string{
+		"attack-xss", "attack-rce", "attack-sqli", "attack-lfi", "attack-injection-php", "attack-protocol",
+	} {
 		list = append(list, Exception{Tag: tag, Argument: "json.messages.*.content"})
 	}
 	set := &Settings{Threshold: 5, Limits: DefaultLimits, Exceptions: e.Except(list)}
