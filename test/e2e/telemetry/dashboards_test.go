@@ -150,7 +150,8 @@ func (m *monitored) send(g *testkit.Gateway, all []clientRequest) {
 	end := make(chan struct{})
 	var done sync.WaitGroup
 	done.Go(func() {
-		for tick := time.NewTicker(200 * time.Millisecond); ; {
+		tick := time.NewTicker(200 * time.Millisecond)
+		for round := 0; ; round++ {
 			for _, o := range all {
 				r, err := http.NewRequest(o.method, g.URL+o.path, strings.NewReader(o.body))
 				if err != nil {
@@ -161,6 +162,7 @@ func (m *monitored) send(g *testkit.Gateway, all []clientRequest) {
 					r.Header.Set("Authorization", o.authorization)
 				}
 				r.Header.Set("Content-Type", "application/json")
+				r.Header.Set("X-Round", strconv.Itoa(round)) // the detector counts a repeated attack only once
 				resp, err := http.DefaultClient.Do(r)
 				if err != nil {
 					m.t.Error(err)
