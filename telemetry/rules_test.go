@@ -1,6 +1,7 @@
 package telemetry
 
 import (
+	"io/fs"
 	"os"
 	"os/exec"
 	"testing"
@@ -13,7 +14,12 @@ import (
 func TestPrometheusRules(t *testing.T) {
 	long.Needs(t, "promtool")
 	const dir = "../deploy/prometheus"
-	for _, args := range [][]string{{"check", "rules", "rules.yaml"}, {"test", "rules", "rules_test.yaml", "traffic_test.yaml", "health_checks_test.yaml"}} {
+	// Reading the folder also tells Go's cache of results that the test depends on each file in it.
+	tests, err := fs.Glob(os.DirFS(dir), "*_test.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, args := range [][]string{{"check", "rules", "rules.yaml"}, append([]string{"test", "rules"}, tests...)} {
 		promtool := exec.Command("promtool", args...)
 		promtool.Dir = dir
 		if out, err := promtool.CombinedOutput(); err != nil {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"sluice/internal/testkit/long"
+	"sluice/internal/testkit/source"
 
 	"go.uber.org/goleak"
 )
@@ -77,6 +78,7 @@ func Main(m *testing.M) {
 func Sluice(t testing.TB) string {
 	t.Helper()
 	long.Test(t)
+	source.Uncached()
 	if path := os.Getenv(EnvBinary); path != "" {
 		return path
 	}
@@ -88,6 +90,7 @@ func Sluice(t testing.TB) string {
 func Build(t testing.TB, target string) string {
 	t.Helper()
 	long.Needs(t, "go")
+	source.Uncached()
 	b, dir := buildOf(t, target)
 	b.once.Do(func() {
 		b.path = filepath.Join(dir, filepath.Base(target))

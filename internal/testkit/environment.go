@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"sluice/internal/testkit/long"
+	"sluice/internal/testkit/source"
 )
 
 // Environment returns the folder in which make env-NAME has installed the programs of test/environments/NAME.yml.
@@ -36,6 +37,7 @@ var hasFastAPI sync.Map
 func Python(t testing.TB) string {
 	t.Helper()
 	long.Test(t)
+	source.Uncached()
 	python := os.Getenv(EnvPython)
 	if python == "" {
 		python = "/usr/bin/python3"

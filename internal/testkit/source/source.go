@@ -1,4 +1,5 @@
-// Package source lists the files of the repository, for tests that check the code or the manual as text.
+// Package source lists the files of the repository, for tests that check the code or the manual as text. It also
+// keeps tests out of Go's cache of results if other programs read those files for them.
 package source
 
 import (
@@ -11,6 +12,11 @@ import (
 	"testing"
 )
 
+// Uncached makes the caller's package run again in each run of make. Go's cache of results knows the files and
+// variables that a test has read, but not those that a program read for it, such as git, Python or the compiler. So
+// this reads a variable to which make always gives a new value.
+func Uncached() { os.Getenv("SLUICE_TEST_RUN") }
+
 // Files returns the paths of the files below root that match the patterns, or of all without a pattern. As in git, a *
 // also matches slashes, and a pattern that begins with :! excludes files.
 //
@@ -18,6 +24,7 @@ import (
 // .gitignore does not name.
 func Files(t testing.TB, root string, patterns ...string) []string {
 	t.Helper()
+	Uncached()
 	out, err := exec.Command("git", "-C", root, "ls-files").Output()
 	files := strings.Fields(string(out))
 	if err != nil || len(files) == 0 {
