@@ -20,8 +20,11 @@ export GOFLAGS := -pgo=off -trimpath -gcflags=all=-dwarf=false '-gcflags=github.
 export CGO_ENABLED := 0
 compare overhead pgo logs-size bench-waf: export GOFLAGS :=
 export SLUICE_TEST_BINARY := $(CURDIR)/bin/dev/sluice
-# Debian has servers in /usr/sbin, which is not in every user's PATH.
-export PATH := $(PATH):/usr/sbin:/sbin
+# Debian has servers in /usr/sbin, which is not in every user's PATH. It is added only once, however deeply
+# make is nested, because Go's cache of results depends on PATH.
+export PATH := $(subst :/usr/sbin:/sbin:/usr/sbin:/sbin,:/usr/sbin:/sbin,$(PATH):/usr/sbin:/sbin)
+# Go's cache of results never serves a test that reads this variable: see source.Uncached in internal/testkit.
+export SLUICE_TEST_RUN := $(shell date +%s)-$(shell echo $$$$)
 # The compiler spends a quarter of its time on garbage collection, unless it may use more memory.
 ROOMY := GOGC=400 GOMEMLIMIT=1GiB
 # Without inlining, the race detector's build takes half the time. It skips SQLite, a fifth of all source, which is C
@@ -62,7 +65,7 @@ tested:
 # there are processors. The tests run without vet, because make lint runs it with more checks.
 PACKAGES := $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 SHORT_TESTS = $(GO) test -vet=off -short -p $(PACKAGES) $(TEST_FLAGS) ./...
-.PHONY: test check test-all unit integration long nightly
+.PHONY: test check test-all unit integration only long nightly
 test: tested ## The short tests of every package, and one story on three real nodes. It needs only Go.
 	$(SHORT_TESTS)
 	$(GO) test -C test -vet=off -count=1 ./story
@@ -72,19 +75,17 @@ test: tested ## The short tests of every package, and one story on three real no
 check: formatted ## Format, vet, the layer rules and the short tests. It needs only Go.
 	$(GO) vet ./...
 	$(SHORT_TESTS)
-# One phase follows the other, also with -j. The last tests wait a lot, so what only computes runs beside them.
-test-all: test ## make test, lint and all other tests but the nightly ones. It installs what they need (Debian, Ubuntu).
-	@.ci/run prepare
-	@$(MAKE) test-race
-	@$(MAKE) test-timed
-	@log=$$(mktemp); nice -n 19 $(MAKE) -j 3 -O lint test-computing >"$$log" 2>&1 & others=$$!; failed=0; \
-	  $(MAKE) -k -j 1 test-norace test-e2e || failed=1; wait $$others || failed=1; cat "$$log"; rm "$$log"; \
-	  printf '\nThe twenty slowest tests:\n'; cat bin/test-times/*.json | bin/gotestsum tool slowest --num 20 || true; \
-	  exit $$failed
-unit: test-race ## Of make test-all, only the tests beside the code.
-	@$(MAKE) -k -j 1 test-norace test-computing
-integration: test-timed ## Of make test-all, only test/timed, test/e2e and test/generated.
-	@$(MAKE) test-e2e
+test-all: ## make test, lint and all other tests but the nightly ones. It installs what they need (Debian, Ubuntu).
+	@.ci/run
+unit: ## Of make test-all, only the tests beside the code.
+	@$(MAKE) -k -j 1 test-race test-norace test-computing test-tools
+integration: ## Of make test-all, only test/timed, test/e2e and test/generated.
+	@$(MAKE) -k -j 1 test-timed test-e2e
+only: tested ## Some tests of one folder: make only DIR=proxy [RUN='TestA|TestB'] [WITH=race or short].
+	$(if $(DIR),,$(error make only needs a folder, such as DIR=proxy))
+	$(if $(filter-out race short,$(WITH)),$(error WITH must be race or short))
+	$(if $(filter race,$(WITH)),CGO_ENABLED=1) $(GO) test -C $(DIR) -vet=off -timeout 30m -parallel 3 \
+	  $(subst race,$(RACE),$(WITH:short=-short)) $(if $(RUN),-run '^($(RUN))$$') $(TEST_FLAGS)
 long: ## One long suite: make long SUITE=access [SEED=17] [MINUTES=10]. Without SUITE, list them.
 	@$(LONG) $(SUITE)
 nightly: ## The long suites that CI runs each night, in turn: make nightly [SEED=17].
@@ -96,24 +97,24 @@ SUITES_WITH_TARGET := sim lives ledger failovers access differ released crowd by
 $(SUITES_WITH_TARGET):
 	@$(MAKE) long SUITE=$@
 
-# gotest NAME: go test, with a line for each package and the output of the tests that failed. It keeps their times.
+# gotest: go test, with a line for each package and the output of the tests that failed. It keeps the whole output under
+# the name of the target.
 gotest = bin/gotestsum --format pkgname --format-icons text --format-hide-empty-pkg --hide-summary skipped \
-  --jsonfile bin/test-times/$(1).json --raw-command -- $(GO) test $(2) -json -vet=off -timeout 30m
-# The same git tree has the same order of tests everywhere, and the next change has another. SHUFFLE=on is always new.
-SHUFFLE ?= $(shell echo $$((0x$$(git rev-parse --short=12 'HEAD^{tree}' 2>/dev/null || echo 1))))
-NORACE = $(GO) tool -C test/tools norace <bin/test-times/race.json
-.PHONY: test-race test-norace test-computing test-timed test-e2e prebuilt older-releases modules
+  --jsonfile bin/test-output/$@.json --raw-command -- $(GO) test $(1) -json -vet=off -timeout 30m
+NORACE = $(GO) tool -C test/tools norace <bin/test-output/test-race.json
+.PHONY: test-race test-norace test-computing test-tools test-timed test-e2e prebuilt older-releases modules
 test-race: tested bin/gotestsum
-	CGO_ENABLED=1 $(call gotest,race) -p $(PACKAGES) $(RACE) -shuffle=$(SHUFFLE) ./...
+	CGO_ENABLED=1 $(call gotest) -p $(PACKAGES) $(RACE) ./...
 test-norace:
-	@args=$$($(NORACE) tests); $(call gotest,norace) $$args
+	@args=$$($(NORACE) tests); $(call gotest) $$args
 test-computing:
-	@args=$$($(NORACE) packages); $(call gotest,computing) -shuffle=$(SHUFFLE) $$args
-	@$(call gotest,tools,-C test/tools) -count=1 ./...
+	@args=$$($(NORACE) packages); $(call gotest) $$args
+test-tools: bin/gotestsum
+	@$(call gotest,-C test/tools) -count=1 ./...
 test-timed: prebuilt bin/gotestsum
-	$(call gotest,timed,-C test) -count=1 -p 1 -parallel 12 ./timed/...
+	$(call gotest,-C test) -count=1 -p 1 -parallel 12 ./timed/...
 test-e2e: prebuilt bin/gotestsum
-	$(call gotest,e2e,-C test) -count=1 -p 2 -parallel 3 ./generated/... ./e2e/... ./internal/...
+	$(call gotest,-C test) -count=1 -p 3 -parallel 3 ./generated/... ./e2e/... ./internal/...
 
 # What tests run beside the gateway is built first, so that no compiler competes with them.
 prebuilt: tested $(MODULES)
@@ -131,9 +132,9 @@ bin/k6:
 	GOBIN=$(CURDIR)/bin $(GO) install go.k6.io/k6@v1.8.1
 
 ## Check and generate
-.PHONY: lint lint-go lint-helpers lint-ui lint-macos formatted fmt tidy vuln generate ui chart site site-preview screenshots
+.PHONY: lint lint-go lint-helpers lint-ui lint-scripts lint-macos formatted fmt tidy vuln generate ui chart site site-preview screenshots
 GO_FILES = $$(find * -name node_modules -prune -o -path bin -prune -o -name '*.go' -print)
-lint: lint-go lint-helpers lint-ui ## vet, staticcheck, dead code, format, modules, the admin UI and k6 scripts.
+lint: lint-go lint-helpers lint-ui lint-scripts ## vet, staticcheck, dead code, format, modules, the admin UI and scripts.
 # With the race detector on, vet and staticcheck read the packages that the unit tests have compiled.
 lint-go: formatted
 	CGO_ENABLED=1 $(GO) vet $(RACE) ./...
@@ -148,6 +149,8 @@ lint-ui: $(MODULES)
 	cd node/admin/ui && node_modules/.bin/tsc --noEmit && node_modules/.bin/eslint --max-warnings 0 .
 	node/admin/ui/node_modules/.bin/eslint --max-warnings 0 --config loadtest/k6/eslint.config.js loadtest/k6
 	$(GO) run -C test/tools ./ui -check
+lint-scripts:
+	test/tools/lint-scripts.sh
 lint-macos:
 	GOOS=darwin GOARCH=arm64 $(GO) build '-gcflags=all=-N -l -dwarf=false' -o /dev/null ./cmd/sluice
 formatted:

@@ -11,6 +11,11 @@ permissions:
 
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        phase: [test, lint, unit, timed, e2e]
+    name: ${{ matrix.phase }}
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container:
@@ -24,12 +29,15 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 22
-      - uses: mamba-org/setup-micromamba@v2 # .ci/run installs FastAPI with it
+      - uses: mamba-org/setup-micromamba@v2 # .ci/run installs FastAPI and two linters with it
         with:
           init-shell: none
       - run: git config --global --add safe.directory "$PWD"
-      - run: .ci/run
-      - run: make vuln
+      - run: .ci/run "$PHASE"
+        env:
+          PHASE: ${{ matrix.phase }}
+      - if: matrix.phase == 'lint'
+        run: make vuln
 
   site:
     runs-on: ubuntu-24.04
@@ -73,7 +81,7 @@ jobs:
 
   release:
     if: startsWith(github.ref, 'refs/tags/v')
-    needs: test
+    needs: test # each of its phases
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:

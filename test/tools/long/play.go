@@ -17,8 +17,11 @@ func (s suite) play(seed uint64) error {
 			return fmt.Errorf("make %v: %w", s.needs, err)
 		}
 	}
-	if s.name == "fuzz" {
+	switch s.name {
+	case "fuzz":
 		return fuzz(seed, s.length())
+	case "shuffle":
+		return run(nil, "go", "test", "-vet=off", "-p=4", "-timeout=30m", fmt.Sprint("-shuffle=", seed), "./...")
 	}
 	option := fmt.Sprintf("%s=seed=%d,minutes=%.0f", long.Env, seed, s.length().Minutes())
 	// A test that hangs prints its goroutines before the workflow ends the job.

@@ -110,6 +110,9 @@ var suites = []suite{{
 	name: "fuzz", minutes: 4,
 	about: "Fuzz targets in the order of the seed, each for 20 s or more. MINUTES=40 reaches all.",
 }, {
+	name: "shuffle", needs: []string{"tested"},
+	about: "The tests beside the code pass in the order of the seed.",
+}, {
 	name:  "growth",
 	about: "The work of operations and periodic jobs grows no faster with size than it should.",
 	steps: []step{

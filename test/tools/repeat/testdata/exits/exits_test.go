@@ -1,0 +1,8 @@
+package exits
+
+import (
+	"os"
+	"testing"
+)
+
+func TestMain(*testing.M) { os.Exit(1) }
