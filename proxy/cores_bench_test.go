@@ -92,6 +92,7 @@ func (load coresLoad) gateway(b *testing.B) *fixture {
 	g := newFixture(b, http.NotFoundHandler(), "tiers: {standard: "+load.tier+"}"+apiRoutes)
 	response := fmt.Appendf(nil, "HTTP/1.1 200 OK\r\nContent-Type: %s\r\nContent-Length: 1024\r\n\r\n%s",
 		load.media, strings.Repeat(`{"id":4}`, 128))
+	g.stopBacklog() // it reads the components
 	g.deps.Upstreams = upstream.NewRegistry(upstream.Options{
 		Dial: func(context.Context, string, string) (net.Conn, error) {
 			return &memoryService{response: response}, nil
@@ -101,9 +102,10 @@ func (load coresLoad) gateway(b *testing.B) *fixture {
 	g.deps.LastSeen = new(lastseen.Tenants)
 	g.deps.Tracer = nil
 	g.apply(strings.Replace(g.text, strconv.Quote(g.upstream.URL), `"http://127.0.0.1:1", "http://127.0.0.1:2"`, 1))
+	g.startBacklog()
 
 	var running sync.WaitGroup
-	for _, run := range []func(context.Context) error{g.deps.Upstreams.Run, g.deps.Metrics.Run, g.RunBacklog} {
+	for _, run := range []func(context.Context) error{g.deps.Upstreams.Run, g.deps.Metrics.Run} {
 		running.Go(func() { _ = run(b.Context()) }) // the error is that of the context
 	}
 	b.Cleanup(running.Wait)

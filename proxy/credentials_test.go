@@ -104,6 +104,7 @@ func TestNoServiceGetsAnAPIKey(t *testing.T) {
 			}
 		}
 	}
+	g.awaitVerdicts()
 	g.stopLog()
 	log, err := os.ReadFile(g.logFile)
 	if err != nil {

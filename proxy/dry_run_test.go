@@ -123,6 +123,7 @@ routes:
   - {path: /old, respond: gone}
 `)
 	counted := func() (lines []string) {
+		g.awaitVerdicts()
 		var text strings.Builder
 		g.deps.Metrics.WriteTo(&text)
 		for line := range strings.Lines(text.String()) {

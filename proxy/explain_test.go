@@ -18,6 +18,7 @@ func (f *fixture) takeSpans(t *testing.T, n int) []string {
 	t.Helper()
 	var all []string
 	testkit.Await(t, fmt.Sprintf("%d spans are written", n), func() bool {
+		f.CatchUp()
 		all = strings.Split(strings.TrimSuffix(f.spans.text(), "\n"), "\n")
 		return len(all) >= n && all[0] != ""
 	})
@@ -34,6 +35,7 @@ routes:
 func (f *fixture) remembered(t *testing.T, id string) (r *telemetry.Record, j *trace.Request) {
 	t.Helper()
 	testkit.Await(t, id+" is remembered", func() (ok bool) {
+		f.CatchUp()
 		r, j, ok = f.deps.Traces.Find(id)
 		return ok
 	})

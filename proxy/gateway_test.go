@@ -13,6 +13,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -22,6 +23,7 @@ import (
 
 	"sluice/conf/conftest"
 	"sluice/internal/issuer"
+	"sluice/internal/task"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/midnight"
 	"sluice/limiter"
@@ -56,6 +58,8 @@ type fixture struct {
 	stopLog  func()
 	serving  atomic.Int64 // requests
 	panics   bool         // the test causes a panic in the gateway; any other one fails it
+
+	stopBacklog func() // afterwards each request reports itself, as on a node whose backlog is full
 
 	sent   atomic.Int64 // requests of do
 	places sync.Map     // their numbers, by request id
@@ -152,6 +156,7 @@ func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, liste
 	if err := keys.AwaitKeys(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+	g.startBacklog()
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -170,6 +175,7 @@ func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, liste
 	t.Cleanup(func() {
 		server.Close()
 		<-served
+		g.stopBacklog()
 		g.AwaitReports()
 		g.EndMirrors()
 		g.stopLog()
@@ -181,6 +187,16 @@ func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, liste
 		}
 	})
 	return g
+}
+
+// startBacklog has the gateway report in batches, as a node does. So a test calls awaitVerdicts before it reads
+// metrics, traces, the security log or the detector.
+func (f *fixture) startBacklog() {
+	worker := task.Start(f.RunBacklog)
+	f.stopBacklog = sync.OnceFunc(func() { worker.Stop(context.Background()) })
+	for !f.backlog.running.Load() {
+		runtime.Gosched()
+	}
 }
 
 // testKeys are made once for all tests: an RSA key takes a while.

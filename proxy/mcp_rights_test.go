@@ -147,7 +147,7 @@ func TestMCPExplainsThatAServerMayRejectThePublicHost(t *testing.T) {
 	} {
 		a.apply(strings.Replace(a.text, "upstreams:", c.host+"upstreams:", 1))
 		got := a.post(fmt.Sprint(c.path, "?", c.status), rpc("initialize", "{}"), c.status)
-		a.AwaitReports()
+		a.awaitVerdicts()
 		r, j, found := a.deps.Traces.Find(got.Header.Get("X-Request-Id"))
 		if !found {
 			t.Fatalf("%+v: the request has no trace", c)

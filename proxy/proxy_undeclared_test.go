@@ -31,6 +31,7 @@ func TestAProxyThatTheConfigurationDoesNotNameIsNoticed(t *testing.T) {
 			for i := range 6 {
 				ids = append(ids, g.get("/public/x", strings.ReplaceAll(tt.header, "{i}", strconv.Itoa(i+1))).Header.Get("X-Request-ID"))
 			}
+			g.awaitVerdicts()
 			if n := strings.Count(g.log.text(), "trusted_proxies"); n != map[bool]int{true: 1, false: 0}[tt.noticed] {
 				t.Errorf("%d lines about it: %s", n, g.log.text())
 			}

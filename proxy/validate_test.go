@@ -167,6 +167,7 @@ func TestWhatIsFoundIsReportedAndCounted(t *testing.T) {
 	if a := g.send("GET", "/api/other", "", ""); a.StatusCode != 200 {
 		t.Errorf("status %d in report", a.StatusCode)
 	}
+	g.awaitVerdicts()
 	events := g.events.text()
 	if !strings.Contains(events, `"kind":"validation","action":"report","rule":"maximum","target":"query limit"`) || strings.Contains(events, "501") {
 		t.Errorf("events %s", events)

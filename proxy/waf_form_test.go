@@ -33,6 +33,7 @@ routes: [{path: /*, service: app, auth: none}]
 			t.Errorf("an upload: status %d", a.StatusCode)
 		}
 	}
+	g.awaitVerdicts()
 	if events := g.events.text(); events != "" {
 		t.Errorf("the security log has %s", events)
 	}
