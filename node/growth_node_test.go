@@ -20,6 +20,7 @@ import (
 	"sluice/conf"
 	"sluice/conf/conftest"
 	"sluice/internal/must"
+	"sluice/internal/testkit"
 	"sluice/internal/testkit/growth"
 	"sluice/node/upgrade"
 	"sluice/proxy"
@@ -117,11 +118,11 @@ func (n *grownNode) start(doc *conf.Document) {
 	log := slog.New(slog.DiscardHandler)
 	a := must.Get(newApp(doc, log, new(slog.LevelVar), Options{Chain: &upgrade.Chain{}}))
 	n.app, n.file = a, doc.File()
-	socket := &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
+	socket := testkit.NewPipeListener()
 	a.listeners = proxy.NewListeners(a.gateway, proxy.Sockets{
 		Listen: func(string, string) (net.Listener, error) { return socket, nil },
 	}, log)
-	n.client = &http.Client{Transport: &http.Transport{DialContext: socket.dial}}
+	n.client = &http.Client{Transport: &http.Transport{DialContext: socket.Dial}}
 	n.admin = a.newAdmin()
 	components := slices.DeleteFunc(a.components, func(c component) bool {
 		return slices.Contains([]string{"admin", "predecessor", "configuration", "upgrades", "readiness"}, c.name)
@@ -191,39 +192,3 @@ func pass(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
-
-// pipeListener accepts connections in memory, for which simulated time does not wait.
-type pipeListener struct {
-	conns  chan net.Conn
-	closed chan struct{}
-}
-
-func (l *pipeListener) dial(context.Context, string, string) (net.Conn, error) {
-	client, server := net.Pipe()
-	l.conns <- pipeConn{server}
-	return client, nil
-}
-
-func (l *pipeListener) Accept() (net.Conn, error) {
-	select {
-	case c := <-l.conns:
-		return c, nil
-	case <-l.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-func (l *pipeListener) Close() error {
-	select {
-	case <-l.closed:
-	default:
-		close(l.closed)
-	}
-	return nil
-}
-
-func (l *pipeListener) Addr() net.Addr { return pipeConn{}.RemoteAddr() }
-
-type pipeConn struct{ net.Conn }
-
-func (pipeConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 1} }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -49,6 +48,7 @@ type fixture struct {
 	issuer   *issuer.Issuer
 	upstream *httptest.Server
 	server   struct{ URL string }
+	network  fixtureNetwork
 	logFile  string
 	payloads payloadLines
 	events   textLog // the security log
@@ -98,7 +98,7 @@ func newFixture(t testing.TB, handler http.Handler, sections string, listener ..
 func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, listener ...string) *fixture {
 	t.Helper()
 	midnight.Avoid(t, time.Minute)
-	g := &fixture{t: t, logFile: filepath.Join(t.TempDir(), "access.log"), upstream: up}
+	g := &fixture{t: t, logFile: filepath.Join(t.TempDir(), "access.log"), upstream: up, network: networkOf(t, up)}
 	t.Cleanup(func() {
 		if up.Config.Handler != nil {
 			up.Close()
@@ -121,7 +121,7 @@ func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, liste
 	}
 	access := telemetry.NewAccessLog(stream, "gw-1", 0, nil)
 	keys := auth.NewKeyStore(auth.KeyStoreOptions{})
-	upstreams := upstream.NewRegistry(upstream.Options{})
+	upstreams := upstream.NewRegistry(upstream.Options{Dial: g.network.dialUpstream})
 	metrics, banned := telemetry.NewMetrics(telemetry.MetricsOptions{}), newBook()
 	securityLog := event.New(&g.events, redact.Default())
 	g.Gateway = New(Deps{
@@ -157,10 +157,7 @@ func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, liste
 		t.Fatal(err)
 	}
 	g.startBacklog()
-	socket, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	socket := g.network.socket
 	g.server.URL = "http://" + socket.Addr().String()
 	// Overwritten requests show whether anything keeps one for too long.
 	handler := g.listenerHandler(":0")
@@ -282,7 +279,7 @@ func (f *fixture) do(method, path string, body io.Reader, headers ...string) ans
 		}
 		r.Header.Add(name, value)
 	}
-	resp, err := http.DefaultTransport.RoundTrip(r)
+	resp, err := f.network.transport.RoundTrip(r)
 	if err != nil {
 		f.t.Fatal(err)
 	}

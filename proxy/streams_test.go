@@ -4,11 +4,12 @@ import (
 	"bufio"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sluice/internal/atomicfile"
@@ -46,7 +47,7 @@ func lasting(w http.ResponseWriter, r *http.Request) {
 // open begins a stream, and returns a function that reads the rest of it.
 func (f *fixture) open(upgrade, accept, credential string) (rest func() (string, error)) {
 	f.t.Helper()
-	c, err := net.Dial("tcp", strings.TrimPrefix(f.server.URL, "http://"))
+	c, err := f.network.dial(f.t.Context(), "tcp", strings.TrimPrefix(f.server.URL, "http://"))
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -181,58 +182,64 @@ func TestAChangedPolicyEndsOpenStreams(t *testing.T) {
 }
 
 func TestAStreamEndsWithItsToken(t *testing.T) {
-	long.Test(t)
-	for _, mode := range []string{"end", "keep"} {
-		t.Run(mode, func(t *testing.T) {
-			g := newFixture(t, http.HandlerFunc(lasting), "routes: [{path: /api/*, service: app}]\n")
+	const lifetime = 3 * time.Second
+	for mode, wantOpen := range map[string]bool{"end": false, "keep": true} {
+		synctest.Test(t, func(t *testing.T) {
+			g := newSimulatedFixture(t, http.HandlerFunc(lasting), "routes: [{path: /api/*, service: app}]\n")
 			g.text = strings.Replace(g.text, "tier_claim:", "leeway: 0s, tier_claim:", 1)
 			g.apply(strings.Replace(g.text, "auth:\n", "auth:\n  expired_streams: "+mode+"\n", 1))
-			expires := g.token(issuer.Claims{Tenant: "acme", TTL: 3 * time.Second})
-			events := g.open("", "text/event-stream", "Authorization: "+expires)
-			if mode == "keep" {
-				testkit.Eventually(t, testkit.Timeout, func() error {
-					if a := g.do("GET", "/api/x", nil, "Authorization: "+expires); a.StatusCode != 401 {
-						return fmt.Errorf("the token is still good: %d", a.StatusCode)
-					}
-					return nil
-				})
-				// The end of another stream shows that all were reviewed after the token has expired.
-				other := g.open("", "text/event-stream", "Authorization: "+g.token(issuer.Claims{Tenant: "other"}))
-				put(t, g.deps.Bans, bans.Banned, bans.Block, "tenant=other")
-				if _, err := other(); err != nil {
-					t.Fatal(err)
-				}
-				if n := g.Streams().Count()["events"]; n != 1 {
-					t.Errorf("%d streams of events, want 1", n)
-				}
-				g.Streams().EndAll()
+			credential := "Authorization: " + g.token(issuer.Claims{Tenant: "acme", TTL: lifetime})
+			events := g.open("", "text/event-stream", credential)
+			var readErr error
+			var ended atomic.Bool
+			go func() {
+				_, readErr = events()
+				ended.Store(true)
+			}()
+
+			time.Sleep(lifetime - time.Second)
+			if ended.Load() {
+				t.Errorf("%s: the stream has ended before its token", mode)
 			}
-			if _, err := events(); err != nil {
-				t.Error(err)
+			time.Sleep(2 * time.Second)
+			if a := g.get("/api/x", credential); a.StatusCode != http.StatusUnauthorized {
+				t.Errorf("%s: the expired token gets %d, want 401", mode, a.StatusCode)
+			}
+			if wantOpen {
+				put(t, g.deps.Bans, bans.Banned, bans.Block, "tenant=other") // so that all streams are reviewed
+				time.Sleep(time.Second)
+			}
+			if open := !ended.Load(); open != wantOpen {
+				t.Errorf("%s: the stream is open after its token has expired: %t, want %t", mode, open, wantOpen)
+			}
+			g.Streams().EndAll()
+			testkit.Await(t, "the stream has ended", ended.Load)
+			if readErr != nil {
+				t.Errorf("%s: %v", mode, readErr)
 			}
 		})
 	}
 }
 
 func TestAStreamEndsWhenItsIssuerWithdrawsTheKey(t *testing.T) {
-	long.Test(t)
-	t.Parallel() // it waits for the periodic review
-	g := newFixture(t, http.HandlerFunc(lasting), `
+	synctest.Test(t, func(t *testing.T) {
+		g := newSimulatedFixture(t, http.HandlerFunc(lasting), `
 routes: [{path: /api/*, service: app}, {path: /ping, respond: pong, auth: required}]
 `)
-	credential := "Authorization: " + g.token(issuer.Claims{Tenant: "acme"})
-	socket := g.open("websocket", "", credential)
-	keyFile := regexp.MustCompile(`file://([^"]+jwks\.json)`).FindStringSubmatch(g.text)[1]
-	if err := atomicfile.Write(keyFile, []byte(`{"keys": []}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	unknownKey := g.token(issuer.Claims{Tenant: "acme", Header: map[string]any{"kid": "next"}})
-	testkit.Await(t, "a token with an unknown key has refreshed the key set", func() bool {
-		g.do("GET", "/ping", nil, "Authorization: "+unknownKey)
-		return g.do("GET", "/ping", nil, credential).StatusCode != http.StatusOK
+		credential := "Authorization: " + g.token(issuer.Claims{Tenant: "acme"})
+		socket := g.open("websocket", "", credential)
+		keyFile := regexp.MustCompile(`file://([^"]+jwks\.json)`).FindStringSubmatch(g.text)[1]
+		if err := atomicfile.Write(keyFile, []byte(`{"keys": []}`), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		unknownKey := g.token(issuer.Claims{Tenant: "acme", Header: map[string]any{"kid": "next"}})
+		testkit.Await(t, "a token with an unknown key has refreshed the key set", func() bool {
+			g.do("GET", "/ping", nil, "Authorization: "+unknownKey)
+			return g.do("GET", "/ping", nil, credential).StatusCode != http.StatusOK
+		})
+		const why = "the issuer withdrew the token's key"
+		if got, err := socket(); err != nil || !strings.HasSuffix(got, "\x03\xf0"+why) { // 1008
+			t.Errorf("the WebSocket ends with %q, %v", got, err)
+		}
 	})
-	const why = "the issuer withdrew the token's key"
-	if got, err := socket(); err != nil || !strings.HasSuffix(got, "\x03\xf0"+why) { // 1008
-		t.Errorf("the WebSocket ends with %q, %v", got, err)
-	}
 }

@@ -7,9 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"sluice/internal/testkit/long"
 
 	"github.com/andybalholm/brotli"
 	"github.com/klauspost/compress/flate"
@@ -300,40 +299,42 @@ routes: [{path: /*, service: app, auth: none}]
 
 // A stream of tokens is not held back until its end.
 func TestAnswersThatTakeLongAreNotHeld(t *testing.T) {
-	long.Test(t)
-	seen := make(chan struct{})
-	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "text/plain")
-		for {
-			fmt.Fprintln(w, `{"token": 1}`)
-			if http.NewResponseController(w).Flush() != nil {
-				return
+	synctest.Test(t, func(t *testing.T) {
+		seen := make(chan struct{})
+		g := newSimulatedFixture(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "text/plain")
+			for {
+				fmt.Fprintln(w, `{"token": 1}`)
+				if http.NewResponseController(w).Flush() != nil {
+					return
+				}
+				select {
+				case <-seen:
+					return
+				case <-time.After(50 * time.Millisecond):
+				}
 			}
-			select {
-			case <-seen:
-				return
-			case <-time.After(50 * time.Millisecond):
-			}
-		}
-	}), `
+		}), `
 waf: {responses: {mode: block}}
 routes:
   - {path: /*, service: app, auth: none, timeout: 1s}
 `)
-	resp, err := http.Get(g.server.URL + "/tokens")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	_, err = resp.Body.Read(make([]byte, 1))
-	close(seen)
-	if err != nil || resp.StatusCode != http.StatusOK {
-		t.Errorf("status %d, %v", resp.StatusCode, err)
-	}
-	if _, err := io.Copy(io.Discard, resp.Body); err != nil {
-		t.Error(err)
-	}
-	if l := fmt.Sprint(g.lines()[0]["waf_response"]); !strings.Contains(l, "limit:time") {
-		t.Errorf("the access log says %s", l)
-	}
+		client := http.Client{Transport: g.network.transport}
+		resp, err := client.Get(g.server.URL + "/tokens")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		_, err = resp.Body.Read(make([]byte, 1))
+		close(seen)
+		if err != nil || resp.StatusCode != http.StatusOK {
+			t.Errorf("status %d, %v", resp.StatusCode, err)
+		}
+		if _, err := io.Copy(io.Discard, resp.Body); err != nil {
+			t.Error(err)
+		}
+		if l := fmt.Sprint(g.lines()[0]["waf_response"]); !strings.Contains(l, "limit:time") {
+			t.Errorf("the access log says %s", l)
+		}
+	})
 }

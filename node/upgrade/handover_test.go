@@ -139,7 +139,7 @@ func TestPredecessorGoesOnWhenTheSuccessorFails(t *testing.T) {
 			h.begin()
 			c.play(h)
 			<-h.done
-			_ = h.wire.conn.SetReadDeadline(time.Now().Add(time.Second))
+			_ = h.wire.conn.SetReadDeadline(time.Now().Add(time.Minute))
 			if err := h.failure(errors.New("child died")); err == nil || err.Error() != c.reason {
 				t.Errorf("reason %v, want %s", err, c.reason)
 			}

@@ -113,13 +113,21 @@ func script(t testing.TB, f func(n int, c *net.TCPConn, r *bufio.Reader)) string
 // it gets each connection after a request has been read from it.
 func piped(t testing.TB, f func(c net.Conn, r *bufio.Reader)) *Endpoint {
 	t.Helper()
+	return pipedRaw(t, func(c net.Conn, r *bufio.Reader) {
+		for readRequest(r) != nil {
+			f(c, r)
+		}
+	})
+}
+
+// pipedRaw is like piped, but it calls f once for each connection, before anything is read.
+func pipedRaw(t testing.TB, f func(c net.Conn, r *bufio.Reader)) *Endpoint {
+	t.Helper()
 	dial := func(context.Context, string, string) (net.Conn, error) {
 		near, far := net.Pipe()
 		go func() {
 			defer far.Close()
-			for r := bufio.NewReader(far); readRequest(r) != nil; {
-				f(far, r)
-			}
+			f(far, bufio.NewReader(far))
 		}()
 		return near, nil
 	}

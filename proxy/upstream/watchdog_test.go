@@ -17,13 +17,13 @@ import (
 
 func TestTimeouts(t *testing.T) {
 	const short = 60 * time.Millisecond
-	silent := func(_ int, c *net.TCPConn, r *bufio.Reader) { r.WriteTo(io.Discard) }
-	stalls := func(_ int, c *net.TCPConn, r *bufio.Reader) {
+	silent := func(c net.Conn, r *bufio.Reader) { r.WriteTo(io.Discard) }
+	stalls := func(c net.Conn, r *bufio.Reader) {
 		readRequest(r)
 		io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhello")
 		r.WriteTo(io.Discard)
 	}
-	trickles := func(_ int, c *net.TCPConn, r *bufio.Reader) {
+	trickles := func(c net.Conn, r *bufio.Reader) {
 		readRequest(r)
 		for _, b := range []byte("HTTP/1.1 200 OK\r\nX: " + strings.Repeat("x", 1000)) {
 			if _, err := c.Write([]byte{b}); err != nil {
@@ -33,7 +33,7 @@ func TestTimeouts(t *testing.T) {
 		}
 	}
 	for name, c := range map[string]struct {
-		server func(int, *net.TCPConn, *bufio.Reader)
+		server func(net.Conn, *bufio.Reader)
 		change func(*Request)
 		kind   Kind
 	}{
@@ -53,37 +53,39 @@ func TestTimeouts(t *testing.T) {
 		}, ClientBody},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			begun := time.Now() // before any of the timeouts begins
-			e := endpointOf(t, script(t, c.server))
-			out := get("/")
-			c.change(out)
-			gone := errors.New("the client went away")
-			ctx, cancel := context.WithCancelCause(context.Background())
-			defer cancel(nil)
-			if c.kind == Canceled {
-				time.AfterFunc(short, func() { cancel(gone) })
-			}
-			in := new(Response)
-			err := e.Do(ctx, out, in)
-			if err == nil {
-				_, err = io.Copy(io.Discard, in)
-				in.Close()
-			}
-			took := time.Since(begun)
-			if kindOf(err) != c.kind {
-				t.Errorf("got %v, want %v", err, c.kind)
-			}
-			if c.kind == Canceled && !errors.Is(err, gone) {
-				t.Errorf("the cause is lost: %v", err)
-			}
-			if took < short {
-				t.Errorf("it took %v", took)
-			}
-			awaitIdle(t, e)
-			if e.pool.idle() != 0 {
-				t.Error("the connection was kept")
-			}
+			synctest.Test(t, func(t *testing.T) {
+				begun := time.Now() // before any of the timeouts begins
+				e := pipedRaw(t, c.server)
+				out := get("/")
+				c.change(out)
+				gone := errors.New("the client went away")
+				ctx, cancel := context.WithCancelCause(context.Background())
+				defer cancel(nil)
+				if c.kind == Canceled {
+					time.AfterFunc(short, func() { cancel(gone) })
+				}
+				in := new(Response)
+				err := e.Do(ctx, out, in)
+				if err == nil {
+					_, err = io.Copy(io.Discard, in)
+					in.Close()
+				}
+				took := time.Since(begun)
+				if kindOf(err) != c.kind {
+					t.Errorf("got %v, want %v", err, c.kind)
+				}
+				if c.kind == Canceled && !errors.Is(err, gone) {
+					t.Errorf("the cause is lost: %v", err)
+				}
+				if took < short {
+					t.Errorf("it took %v", took)
+				}
+				awaitIdle(t, e)
+				if e.pool.idle() != 0 {
+					t.Error("the connection was kept")
+				}
+				time.Sleep(short) // a server that trickles notices the end at its next byte
+			})
 		})
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sluice/internal/testkit/long"
@@ -77,58 +78,55 @@ func TestShutdownClosesIdleAndLetsOthersFinish(t *testing.T) {
 
 // A request on a new connection just before Shutdown is served.
 func TestShutdownServesWhatWasAccepted(t *testing.T) {
-	r := runOurs(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), options{})
-	c := r.dial(t)
-	for r.server.Stats().Connections == 0 {
-		time.Sleep(time.Millisecond) // until it is accepted
-	}
-	ended := make(chan error, 1)
-	go func() { ended <- r.server.Shutdown(t.Context()) }()
-	for !r.server.closing.Load() {
-		time.Sleep(time.Millisecond)
-	}
-	_, _ = io.WriteString(c, get)
-	if got := readAll(t, c); !strings.Contains(got, "Connection: close") {
-		t.Errorf("got %q", got)
-	}
-	if err := <-ended; err != nil {
-		t.Errorf("Shutdown: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := runOurs(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), options{inMemory: true})
+		c := r.dial(t)
+		synctest.Wait() // until it is accepted
+		ended := make(chan error, 1)
+		go func() { ended <- r.server.Shutdown(t.Context()) }()
+		synctest.Wait()
+		_, _ = io.WriteString(c, get)
+		if got := readAll(t, c); !strings.Contains(got, "Connection: close") {
+			t.Errorf("got %q", got)
+		}
+		if err := <-ended; err != nil {
+			t.Errorf("Shutdown: %v", err)
+		}
+	})
 }
 
 // A connection whose response had begun before Shutdown was not told to close. Its client sends the next
 // request, which is served.
 func TestShutdownServesTheNextRequestOfConnectionsNotToldToClose(t *testing.T) {
-	began, finish := make(chan struct{}), make(chan struct{})
-	r := runOurs(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/slow" {
-			_, _ = io.WriteString(w, "first")
-			_ = http.NewResponseController(w).Flush()
-			close(began)
-			<-finish
+	synctest.Test(t, func(t *testing.T) {
+		finish := make(chan struct{})
+		r := runOurs(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/slow" {
+				_, _ = io.WriteString(w, "first")
+				_ = http.NewResponseController(w).Flush()
+				<-finish
+			}
+		}), options{inMemory: true})
+		c := r.dial(t)
+		_, _ = io.WriteString(c, "GET /slow HTTP/1.1\r\nHost: a\r\n\r\n")
+		in := bufio.NewReader(c)
+		_, _ = in.Peek(1) // the response has begun
+		ended := make(chan error, 1)
+		go func() { ended <- r.server.Shutdown(t.Context()) }()
+		synctest.Wait()
+		close(finish)
+		if a, err := readResponse(in, "GET"); err != nil || a.Close {
+			t.Fatalf("%+v, %v", a, err)
 		}
-	}), options{})
-	c := r.dial(t)
-	_, _ = io.WriteString(c, "GET /slow HTTP/1.1\r\nHost: a\r\n\r\n")
-	<-began
-	ended := make(chan error, 1)
-	go func() { ended <- r.server.Shutdown(t.Context()) }()
-	for !r.server.closing.Load() {
-		time.Sleep(time.Millisecond)
-	}
-	close(finish)
-	in := bufio.NewReader(c)
-	if a, err := readResponse(in, "GET"); err != nil || a.Close {
-		t.Fatalf("%+v, %v", a, err)
-	}
-	time.Sleep(2 * sweepEvery) // the client waits before its next request
-	_, _ = io.WriteString(c, get)
-	if a, err := readResponse(in, "GET"); err != nil || !a.Close {
-		t.Errorf("%+v, %v, want a response that says close", a, err)
-	}
-	if err := <-ended; err != nil {
-		t.Errorf("Shutdown: %v", err)
-	}
+		time.Sleep(2 * sweepEvery) // the client waits before its next request
+		_, _ = io.WriteString(c, get)
+		if a, err := readResponse(in, "GET"); err != nil || !a.Close {
+			t.Errorf("%+v, %v, want a response that says close", a, err)
+		}
+		if err := <-ended; err != nil {
+			t.Errorf("Shutdown: %v", err)
+		}
+	})
 }
 
 func TestShutdownGivesUpWithItsContext(t *testing.T) {

@@ -46,11 +46,14 @@ type options struct {
 	header  time.Duration
 	idle    time.Duration
 	maxHead int
+
+	inMemory bool // for a bubble of synctest
 }
 
 // running is a started server.
 type running struct {
 	addr   string
+	socket net.Listener
 	server *Server // only for this package's server
 }
 
@@ -65,6 +68,13 @@ func listen(t testing.TB) net.Listener {
 	return l
 }
 
+func (o options) listen(t testing.TB) net.Listener {
+	if o.inMemory {
+		return testkit.NewPipeListener()
+	}
+	return listen(t)
+}
+
 // runOurs starts a Server.
 func runOurs(t testing.TB, h http.Handler, o options) *running {
 	s := &Server{Handler: h, TLSConfig: o.tls, HeaderTimeout: o.header, IdleTimeout: o.idle}
@@ -72,13 +82,16 @@ func runOurs(t testing.TB, h http.Handler, o options) *running {
 	if o.log != nil {
 		s.ErrorLog = log.New(o.log, "", 0)
 	}
-	return start(t, s)
+	return startOn(t, s, o.listen(t))
 }
 
 // start serves on a loopback port until the test ends.
 func start(t testing.TB, s *Server) *running {
 	t.Helper()
-	l := listen(t)
+	return startOn(t, s, listen(t))
+}
+
+func startOn(t testing.TB, s *Server, l net.Listener) *running {
 	done := make(chan error, 1)
 	go func() { done <- s.Serve(l) }()
 	t.Cleanup(func() {
@@ -88,7 +101,7 @@ func start(t testing.TB, s *Server) *running {
 		}
 		s.background.Wait() // ends after all handlers
 	})
-	return &running{addr: l.Addr().String(), server: s}
+	return &running{addr: l.Addr().String(), socket: l, server: s}
 }
 
 func runNetHTTP(t testing.TB, h http.Handler, o options) *running {
@@ -102,7 +115,7 @@ func runNetHTTP(t testing.TB, h http.Handler, o options) *running {
 	if o.log != nil {
 		s.ErrorLog = log.New(o.log, "", 0)
 	}
-	l := listen(t)
+	l := o.listen(t)
 	done := make(chan error, 1)
 	go func() {
 		if o.tls != nil {
@@ -112,7 +125,7 @@ func runNetHTTP(t testing.TB, h http.Handler, o options) *running {
 		}
 	}()
 	t.Cleanup(func() { _ = s.Close(); <-done })
-	return &running{addr: l.Addr().String()}
+	return &running{addr: l.Addr().String(), socket: l}
 }
 
 // onBoth runs the test with each server.
@@ -125,7 +138,11 @@ func onBoth(t *testing.T, test func(t *testing.T, e testServer)) {
 // dial connects to the server, with a deadline for the whole test.
 func (r *running) dial(t testing.TB) net.Conn {
 	t.Helper()
-	c, err := net.Dial("tcp", r.addr)
+	dial := new(net.Dialer).DialContext
+	if pipes, inMemory := r.socket.(*testkit.PipeListener); inMemory {
+		dial = pipes.Dial
+	}
+	c, err := dial(t.Context(), "tcp", r.addr)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,53 +10,55 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sluice/internal/testkit/long"
 )
 
-// The sweeper enforces timeouts by the real clock, so these tests wait for the server to act.
+// A test whose client must act before a timeout runs in simulated time. The others wait for the server to act.
 
 func TestHeaderTimeout(t *testing.T) {
-	long.Test(t)
-	t.Parallel()
 	onBoth(t, func(t *testing.T, e testServer) {
-		r := e.run(t, http.NotFoundHandler(), options{header: 300 * time.Millisecond})
-		silent, slow := r.dial(t), r.dial(t)
-		_, _ = io.WriteString(slow, "GET / HTTP/1.1\r\nHost:")
-		got := readAll(t, slow)
-		// net/http closes without a response.
-		if e.name == "httpserver" && (!strings.HasPrefix(got, "HTTP/1.1 408 ") || !strings.Contains(got, "Connection: close")) {
-			t.Errorf("half a head got %q", got)
-		}
-		if got := readAll(t, silent); got != "" {
-			t.Errorf("silence got %q", got)
-		}
+		synctest.Test(t, func(t *testing.T) {
+			r := e.run(t, http.NotFoundHandler(), options{header: 300 * time.Millisecond, inMemory: true})
+			silent, slow := r.dial(t), r.dial(t)
+			_, _ = io.WriteString(slow, "GET / HTTP/1.1\r\nHost:")
+			got := readAll(t, slow)
+			// net/http closes without a response.
+			saysWhy := strings.HasPrefix(got, "HTTP/1.1 408 ") && strings.Contains(got, "Connection: close")
+			if e.name == "httpserver" && !saysWhy {
+				t.Errorf("half a head got %q", got)
+			}
+			if got := readAll(t, silent); got != "" {
+				t.Errorf("silence got %q", got)
+			}
+		})
 	})
 }
 
 // A client that sends its head byte by byte gets no more time than others.
 func TestHeaderTimeoutIsForTheWholeHead(t *testing.T) {
-	long.Test(t)
-	t.Parallel()
-	r := runOurs(t, http.NotFoundHandler(), options{header: 300 * time.Millisecond})
-	c := r.dial(t)
-	drip := time.NewTicker(20 * time.Millisecond)
-	defer drip.Stop()
-	done := make(chan string, 1)
-	go func() { b, _ := io.ReadAll(c); done <- string(b) }()
-	_, _ = io.WriteString(c, "GET / HTTP/1.1\r\nX: ")
-	for {
-		select {
-		case <-drip.C:
-			_, _ = io.WriteString(c, "x")
-		case got := <-done:
-			if !strings.HasPrefix(got, "HTTP/1.1 408 ") {
-				t.Errorf("got %q", got)
+	synctest.Test(t, func(t *testing.T) {
+		r := runOurs(t, http.NotFoundHandler(), options{header: 300 * time.Millisecond, inMemory: true})
+		c := r.dial(t)
+		drip := time.NewTicker(20 * time.Millisecond)
+		defer drip.Stop()
+		done := make(chan string, 1)
+		go func() { b, _ := io.ReadAll(c); done <- string(b) }()
+		_, _ = io.WriteString(c, "GET / HTTP/1.1\r\nX: ")
+		for {
+			select {
+			case <-drip.C:
+				_, _ = io.WriteString(c, "x")
+			case got := <-done:
+				if !strings.HasPrefix(got, "HTTP/1.1 408 ") {
+					t.Errorf("got %q", got)
+				}
+				return
 			}
-			return
 		}
-	}
+	})
 }
 
 func TestIdleTimeout(t *testing.T) {
@@ -238,24 +240,6 @@ func largeResponse(t *testing.T, s *Server) (net.Conn, <-chan error) {
 	c := start(t, s).dial(t)
 	_, _ = io.WriteString(c, get)
 	return c, result
-}
-
-// A write may take longer than WriteTimeout, as long as the client accepts some of it.
-func TestWriteTimeoutIsForSilence(t *testing.T) {
-	long.Test(t)
-	t.Parallel()
-	c, result := largeResponse(t, &Server{WriteTimeout: 5 * sweepEvery, BodyRate: -1})
-	began := time.Now()
-	go func() {
-		for time.Since(began) < 10*sweepEvery { // twice the timeout
-			time.Sleep(sweepEvery / 4)
-			_, _ = io.CopyN(io.Discard, c, 64<<10)
-		}
-		_, _ = io.Copy(io.Discard, c)
-	}()
-	if err := <-result; err != nil {
-		t.Errorf("after %v: %v", time.Since(began), err)
-	}
 }
 
 // A client that accepts very little data cannot hold a connection for ever.

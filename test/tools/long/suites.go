@@ -32,6 +32,7 @@ var suites = []suite{{
 	about: "The bounds on time of test/timed, with five upgrades under load for each minute.",
 	steps: []step{
 		{dir: "test/timed/limits"}, {dir: "test/timed/upgrade"}, {dir: "test/timed/node"}, {dir: "test/timed/cluster"},
+		{dir: "test/timed/proxy"},
 	},
 }, {
 	name: "drills", minutes: 6, needs: []string{prebuilt, olderReleases},

@@ -268,7 +268,6 @@ func TestSlowClientsHoldNothing(t *testing.T) {
 // TestFloodsOfHTTP2AreBounded sends streams that are reset at once (CVE-2023-44487), and a header that never ends
 // (CVE-2024-24549 and similar ones).
 func TestFloodsOfHTTP2AreBounded(t *testing.T) {
-	t.Parallel()
 	g := startSlow(t)
 	stop := g.good(t)
 
@@ -325,7 +324,6 @@ func TestFloodsOfHTTP2AreBounded(t *testing.T) {
 
 // TestDecompressionIsLimited: the gateway decompresses a body only as far as the firewall inspects it.
 func TestDecompressionIsLimited(t *testing.T) {
-	t.Parallel()
 	g := startSlow(t)
 	var bomb bytes.Buffer
 	w := gzip.NewWriter(&bomb)
