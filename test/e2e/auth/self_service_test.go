@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"sluice/internal/must"
 	"sluice/internal/testkit"
@@ -362,7 +361,7 @@ func TestACustomerLooksUpARequestWhoseKeyHadExpired(t *testing.T) {
 	p := startPortal(t, 1, 1000)
 	ann := p.user("acme", "ann", mayAll...)
 	key := p.makeKey(ann, object{"name": "trial"})
-	p.operate("PATCH", "/keys/"+key.ID, object{"expires": time.Now().Add(2 * time.Second).Format(time.RFC3339)})
+	p.operate("PATCH", "/keys/"+key.ID, object{"for": "1s"})
 	var id string
 	testkit.Await(t, "the key has expired", func() bool {
 		r := p.call("GET", "/account", nil, key.sent())

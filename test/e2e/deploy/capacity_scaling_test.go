@@ -21,7 +21,7 @@ cluster: {bind: "{{.Gossip}}", join: ["{{.Seed}}"], secret: "{{.Secret}}"}
 services:
   app:
     upstreams: ["{{.Steady}}", "{{.Failing}}"]
-    health: {path: /health, interval: 200ms, timeout: 200ms}
+    health: {path: /health, interval: 200ms, timeout: 1m}
     capacity: {per_replica: 11}
 routes: [{path: /*, service: app, auth: none}]
 `

@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -204,8 +205,9 @@ func TestTheLogSaysWhenAnUpstreamIsTakenOutAndComesBack(t *testing.T) {
 	}))
 	t.Cleanup(service.Close)
 	g := startWithServices(t, map[string]string{
-		"checked": fmt.Sprintf(`{upstreams: [%q], health: {interval: 100ms}}`, service.URL),
-		"judged":  fmt.Sprintf(`{upstreams: [%q], breaker: {window: 1s, for: 1s}}`, service.URL),
+		"checked": fmt.Sprintf(`{upstreams: [%q], health: {interval: 100ms, timeout: 1m}}`, service.URL),
+		"judged":  fmt.Sprintf(`{upstreams: [%q], breaker: {window: 1s, for: 1h}}`, service.URL),
+		"brief":   fmt.Sprintf(`{upstreams: [%q], breaker: {window: 1s, for: 1s}}`, service.URL),
 	})
 	client := g.Client(t)
 
@@ -227,9 +229,16 @@ func TestTheLogSaysWhenAnUpstreamIsTakenOutAndComesBack(t *testing.T) {
 	g.WaitOutput(`WARN.*upstream ejected.*judged`, testkit.Timeout)
 	testkit.NewClient(t, g.AdminURL).Get("/readyz").Want(200)
 
+	// A slow client may miss a circuit that is open for a second, but the log does not.
+	ejected := regexp.MustCompile(`WARN.*upstream ejected.*brief`)
+	testkit.Await(t, "the other circuit opens", func() bool {
+		client.Get("/brief/").Want(503)
+		return ejected.MatchString(g.Output())
+	})
+
 	down.Store(false)
 	g.WaitOutput(`INFO.*upstream healthy.*checked`, testkit.Timeout)
 	testkit.Await(t, "the circuit closes", func() bool {
-		return client.Get("/judged/").Status == 200 && strings.Contains(g.Output(), "upstream readmitted")
+		return client.Get("/brief/").Status == 200 && strings.Contains(g.Output(), "upstream readmitted")
 	})
 }
