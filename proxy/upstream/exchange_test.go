@@ -259,24 +259,26 @@ func TestInterimResponsesArePassedOn(t *testing.T) {
 }
 
 func TestTrailersBothWays(t *testing.T) {
-	e := endpointOf(t, serve(t, func(w http.ResponseWriter, r *http.Request) {
-		io.Copy(io.Discard, r.Body)
-		w.Header().Set("Trailer", "X-Sum")
-		w.Write([]byte("body"))
-		w.Header().Set("X-Sum", r.Trailer.Get("X-Client-Sum"))
-	}))
-	trailer := http.Header{"X-Client-Sum": {"42"}}
-	out := post(strings.NewReader("hello"), -1)
-	out.Header = http.Header{"Trailer": {"X-Client-Sum"}}
-	out.Trailer = &trailer
-	in, body := fetch(t, e, out)
-	if body != "body" || in.Trailer.Get("X-Sum") != "42" || in.Header.Get("Trailer") != "X-Sum" {
-		t.Errorf("body %q, trailer %v, header %v", body, in.Trailer, in.Header)
-	}
-	awaitIdle(t, e)
-	if e.pool.idle() != 1 {
-		t.Error("the connection was not kept")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		e := servedInMemory(t, func(w http.ResponseWriter, r *http.Request) {
+			io.Copy(io.Discard, r.Body)
+			w.Header().Set("Trailer", "X-Sum")
+			w.Write([]byte("body"))
+			w.Header().Set("X-Sum", r.Trailer.Get("X-Client-Sum"))
+		})
+		trailer := http.Header{"X-Client-Sum": {"42"}}
+		out := post(strings.NewReader("hello"), -1)
+		out.Header = http.Header{"Trailer": {"X-Client-Sum"}}
+		out.Trailer = &trailer
+		in, body := fetch(t, e, out)
+		if body != "body" || in.Trailer.Get("X-Sum") != "42" || in.Header.Get("Trailer") != "X-Sum" {
+			t.Errorf("body %q, trailer %v, header %v", body, in.Trailer, in.Header)
+		}
+		awaitIdle(t, e)
+		if e.pool.idle() != 1 {
+			t.Error("the connection was not kept")
+		}
+	})
 }
 
 // flushes records the written text at each flush.
@@ -376,7 +378,7 @@ func TestHTTPSWithHTTP1(t *testing.T) {
 	}))
 	defer s.Close()
 	r := running(t, Options{TLS: trust(s)})
-	e := use(t, r, conf.Service{}, s.URL).Pick(0, nil)
+	e := use(t, r, conf.Service{Timeout: longKeepalive}, s.URL).Pick(0, nil)
 	for range 3 {
 		if _, body := fetch(t, e, get("/")); body != "HTTP/1.1" {
 			t.Errorf("got %q", body)

@@ -59,8 +59,21 @@ func use(t testing.TB, r *Registry, c conf.Service, urls ...string) *Service {
 // endpointOf returns the endpoint of a running service with this upstream.
 func endpointOf(t testing.TB, url string) *Endpoint {
 	t.Helper()
-	e := use(t, running(t, Options{}), conf.Service{}, url).Pick(0, nil)
-	return e
+	return use(t, running(t, Options{}), conf.Service{Timeout: longKeepalive}, url).Pick(0, nil)
+}
+
+// longKeepalive is for tests on the real clock that expect a connection to be reused. A busy machine can pause them for
+// longer than the default, which has its own tests with an injected clock.
+var longKeepalive = conf.ServiceTimeouts{Keepalive: conf.Duration(time.Hour)}
+
+// servedInMemory returns the endpoint of a net/http server for a bubble of synctest.
+func servedInMemory(t testing.TB, h http.HandlerFunc) *Endpoint {
+	t.Helper()
+	socket := testkit.NewPipeListener()
+	s := &httptest.Server{Listener: socket, Config: &http.Server{Handler: h}}
+	s.Start()
+	t.Cleanup(s.Close)
+	return use(t, running(t, Options{Dial: socket.Dial}), conf.Service{}, s.URL).Pick(0, nil)
 }
 
 // serve runs a net/http server until the test ends.

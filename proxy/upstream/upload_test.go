@@ -50,8 +50,8 @@ func (b *slowBody) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-func TestUploads(t *testing.T) {
-	e := endpointOf(t, serve(t, echo))
+func uploadEachSize(t *testing.T, e *Endpoint) {
+	t.Helper()
 	for _, size := range []int{1, 100, maxBufferedBody, maxBufferedBody + 1, 1 << 20} {
 		body := strings.Repeat("b", size)
 		for name, length := range map[string]int64{"sized": int64(size), "chunked": -1} {
@@ -61,9 +61,19 @@ func TestUploads(t *testing.T) {
 		}
 	}
 	awaitIdle(t, e)
-	if n := e.pool.open.Load(); n != 1 {
-		t.Errorf("%d connections, want 1", n)
-	}
+}
+
+func TestUploads(t *testing.T) { uploadEachSize(t, endpointOf(t, serve(t, echo))) }
+
+// The time is simulated, because a connection is only kept if its upload ends within uploadGrace.
+func TestUploadsKeepTheirConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := servedInMemory(t, echo)
+		uploadEachSize(t, e)
+		if n := e.pool.open.Load(); n != 1 {
+			t.Errorf("%d connections, want 1", n)
+		}
+	})
 }
 
 func TestBodyLongerThanDeclaredIsCutToLength(t *testing.T) {
@@ -152,44 +162,37 @@ func TestResponseOfAnUpstreamThatStopsReadingArrives(t *testing.T) {
 }
 
 func TestExpectContinue(t *testing.T) {
-	e := endpointOf(t, serve(t, func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get("Expect") != "100-continue" {
-			t.Error("the expectation did not arrive")
-		}
-		if r.URL.Path == "/refuse" {
-			w.WriteHeader(417)
-			return
-		}
-		echo(w, r)
-	}))
-	out := post(readerFunc(func(p []byte) (int, error) { return copy(p, "hello"), io.EOF }), 5)
-	out.Expect = true
-	// A busy machine may occasionally take longer than expectWait, but not every time.
-	once := func(complaint string, inTime func() bool) {
-		for range 10 {
-			if inTime() {
+	synctest.Test(t, func(t *testing.T) {
+		e := servedInMemory(t, func(w http.ResponseWriter, r *http.Request) {
+			if r.Header.Get("Expect") != "100-continue" {
+				t.Error("the expectation did not arrive")
+			}
+			if r.URL.Path == "/refuse" {
+				w.WriteHeader(417)
 				return
 			}
-		}
-		t.Error(complaint)
-	}
-	once("the 100 was not noticed", func() bool {
+			echo(w, r)
+		})
+		out := post(readerFunc(func(p []byte) (int, error) { return copy(p, "hello"), io.EOF }), 5)
+		out.Expect = true
 		begun := time.Now()
 		if _, body := fetch(t, e, out); body != "POST hello" {
 			t.Errorf("got %q", body)
 		}
-		return time.Since(begun) < expectWait
-	})
-	once("the body was read for an upstream that refuses", func() bool {
-		read := false
-		out := post(readerFunc(func([]byte) (int, error) { read = true; return 0, io.EOF }), 5)
+		if time.Since(begun) >= expectWait {
+			t.Error("the 100 was not noticed")
+		}
+
+		out = post(readerFunc(func([]byte) (int, error) {
+			t.Error("the body was read for an upstream that refuses")
+			return 0, io.EOF
+		}), 5)
 		out.Target, out.Expect = "/refuse", true
 		if in, _ := fetch(t, e, out); in.Status != 417 {
 			t.Errorf("status %d", in.Status)
 		}
-		return !read
+		awaitIdle(t, e)
 	})
-	awaitIdle(t, e)
 }
 
 type readerFunc func([]byte) (int, error)
