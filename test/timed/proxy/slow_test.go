@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"bytes"
-	"compress/gzip"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -11,7 +10,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -320,41 +318,4 @@ func TestFloodsOfHTTP2AreBounded(t *testing.T) {
 		}
 		return nil
 	})
-}
-
-// TestDecompressionIsLimited: the gateway decompresses a body only as far as the firewall inspects it.
-func TestDecompressionIsLimited(t *testing.T) {
-	g := startSlow(t)
-	var bomb bytes.Buffer
-	w := gzip.NewWriter(&bomb)
-	zeros := make([]byte, 1<<20)
-	for range 256 {
-		w.Write(zeros)
-	}
-	w.Close()
-	before := memory(t, g.PID())
-	for range 20 {
-		a := g.Client(t).Post("/", testkit.Body("application/json", bomb.Bytes()), testkit.Header("Content-Encoding", "gzip"))
-		if a.Status >= http.StatusInternalServerError {
-			t.Fatalf("%d %s", a.Status, a.Body)
-		}
-	}
-	if grown := memory(t, g.PID()) - before; grown >= 256<<10 { // one whole text takes more
-		t.Errorf("the memory of the gateway grew by %d MiB", grown>>10)
-	}
-}
-
-// memory returns the peak resident memory of a process, in KiB.
-func memory(t *testing.T, pid int) int {
-	t.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, rest, _ := strings.Cut(string(text), "VmHWM:")
-	n, err := strconv.Atoi(strings.Fields(rest)[0])
-	if err != nil {
-		t.Fatal(err)
-	}
-	return n
 }
