@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
-	"sluice/internal/testkit/long"
 	"sluice/limiter/journal/journaltest"
 )
 
@@ -34,7 +33,8 @@ func createQuick(path string) (File, error) {
 	return quick{f.(*os.File)}, nil
 }
 
-// rig is a running journal. Its checkpoint is the map last.
+// rig is a running journal. Its checkpoint is the map last. Tests run it in simulated time, which stands still
+// during a write, because a busy disk can take longer than Patience.
 type rig struct {
 	*Journal
 	t    testing.TB
@@ -94,45 +94,49 @@ func (r *rig) set(k, v byte) *Batch {
 }
 
 func TestInvariant1_WhatIsDoneIsReadBack(t *testing.T) {
-	dir := t.TempDir()
-	r := start(t, dir, nil)
-	for i := range 50 {
-		b := r.set(byte(i%7), byte(i))
-		r.Wait(b)
-		if i%10 != 0 {
-			continue
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		r := start(t, dir, nil)
+		for i := range 50 {
+			b := r.set(byte(i%7), byte(i))
+			r.Wait(b)
+			if i%10 != 0 {
+				continue
+			}
+			next := start(t, journaltest.Crash(t, dir), nil)
+			if got := next.last[byte(i%7)]; got != byte(i) {
+				t.Fatalf("%d was done, %d is there", i, got)
+			}
 		}
-		next := start(t, journaltest.Crash(t, dir), nil)
-		if got := next.last[byte(i%7)]; got != byte(i) {
-			t.Fatalf("%d was done, %d is there", i, got)
+		if err := r.stop(); err != nil {
+			t.Fatal(err)
 		}
-	}
-	if err := r.stop(); err != nil {
-		t.Fatal(err)
-	}
-	list, err := segments(dir)
-	if err != nil || len(list) != 1 {
-		t.Errorf("segments %v, %v after a stop, want one", list, err)
-	}
-	if next := start(t, dir, nil); next.last[0] != 49 {
-		t.Errorf("after a stop: %v", next.last)
-	}
+		list, err := segments(dir)
+		if err != nil || len(list) != 1 {
+			t.Errorf("segments %v, %v after a stop, want one", list, err)
+		}
+		if next := start(t, dir, nil); next.last[0] != 49 {
+			t.Errorf("after a stop: %v", next.last)
+		}
+	})
 }
 
 func TestManyAppendersShareASync(t *testing.T) {
-	r := start(t, t.TempDir(), nil)
-	var wg sync.WaitGroup
-	for i := range 32 {
-		wg.Go(func() {
-			for j := range 20 {
-				r.Wait(r.set(byte(i), byte(j)))
-			}
-		})
-	}
-	wg.Wait()
-	if s := r.Stats(); !s.Active || s.Syncs == 0 || s.Syncs > 320 {
-		t.Errorf("%d syncs for 640 records: %+v", s.Syncs, s)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := start(t, t.TempDir(), nil)
+		var wg sync.WaitGroup
+		for i := range 32 {
+			wg.Go(func() {
+				for j := range 20 {
+					r.Wait(r.set(byte(i), byte(j)))
+				}
+			})
+		}
+		wg.Wait()
+		if s := r.Stats(); !s.Active || s.Syncs == 0 || s.Syncs > 320 {
+			t.Errorf("%d syncs for 640 records: %+v", s.Syncs, s)
+		}
+	})
 }
 
 // A segment is cut at every byte. What is read must be a prefix of what was written.
@@ -167,96 +171,102 @@ func TestInvariant4_TornTail(t *testing.T) {
 }
 
 func TestDamageIsNotTakenForATornTail(t *testing.T) {
-	dir := t.TempDir()
-	r := start(t, dir, nil)
-	for i := range 4 {
-		r.Wait(r.set(1, byte(i)))
-	}
-	copied := journaltest.Crash(t, dir)
-	path := segmentPath(copied, 1)
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	text[len(magic)+frameHead+len("head")+frameHead] ^= 1 // the first record
-	if err := os.WriteFile(path, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	err = New(Options{Dir: copied}).Replay(func(bool, []byte) error { return nil })
-	if err == nil || !strings.Contains(err.Error(), "damaged at byte 27") || !strings.Contains(err.Error(), path) {
-		t.Errorf("got %v", err)
-	}
-}
-
-func TestInvariant3_SizeIsBounded(t *testing.T) {
-	dir := t.TempDir()
-	r := start(t, dir, createQuick)
-	most := int64(0)
-	for i := range 400 {
-		b := r.Append(func(b []byte, _ bool, _ uint32) []byte {
-			for range 32 << 10 {
-				b = append(b, 1, byte(i))
-			}
-			return b
-		})
-		r.mu.Lock()
-		r.last[1] = byte(i)
-		r.mu.Unlock()
-		r.Wait(b)
-		size := int64(0)
-		files, err := filepath.Glob(filepath.Join(dir, "*"+suffix))
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		r := start(t, dir, nil)
+		for i := range 4 {
+			r.Wait(r.set(1, byte(i)))
+		}
+		copied := journaltest.Crash(t, dir)
+		path := segmentPath(copied, 1)
+		text, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, f := range files {
-			if info, err := os.Stat(f); err == nil {
-				size += info.Size()
-			}
+		text[len(magic)+frameHead+len("head")+frameHead] ^= 1 // the first record
+		if err := os.WriteFile(path, text, 0o600); err != nil {
+			t.Fatal(err)
 		}
-		most = max(most, size)
-	}
-	if most > 3<<20 {
-		t.Errorf("%d bytes on disk for 25 MB of records", most)
-	}
-	if got := start(t, journaltest.Crash(t, dir), nil).last[1]; got != byte(399%256) {
-		t.Errorf("%d is there, 399 was done", got)
-	}
+		err = New(Options{Dir: copied}).Replay(func(bool, []byte) error { return nil })
+		if err == nil || !strings.Contains(err.Error(), "damaged at byte 27") || !strings.Contains(err.Error(), path) {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
+func TestInvariant3_SizeIsBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		r := start(t, dir, createQuick)
+		most := int64(0)
+		for i := range 400 {
+			b := r.Append(func(b []byte, _ bool, _ uint32) []byte {
+				for range 32 << 10 {
+					b = append(b, 1, byte(i))
+				}
+				return b
+			})
+			r.mu.Lock()
+			r.last[1] = byte(i)
+			r.mu.Unlock()
+			r.Wait(b)
+			size := int64(0)
+			files, err := filepath.Glob(filepath.Join(dir, "*"+suffix))
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, f := range files {
+				if info, err := os.Stat(f); err == nil {
+					size += info.Size()
+				}
+			}
+			most = max(most, size)
+		}
+		if most > 3<<20 {
+			t.Errorf("%d bytes on disk for 25 MB of records", most)
+		}
+		if got := start(t, journaltest.Crash(t, dir), nil).last[1]; got != byte(399%256) {
+			t.Errorf("%d is there, 399 was done", got)
+		}
+	})
 }
 
 // The disk is full for a while.
 func TestAFullDiskIsSaidAndHeals(t *testing.T) {
-	long.Test(t)
-	dir := t.TempDir()
-	var mu sync.Mutex
-	full := true
-	r := start(t, dir, func(path string) (File, error) {
-		mu.Lock()
-		defer mu.Unlock()
-		if full {
-			return os.OpenFile("/dev/full", os.O_WRONLY, 0)
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		var mu sync.Mutex
+		full := true
+		r := start(t, dir, func(path string) (File, error) {
+			mu.Lock()
+			defer mu.Unlock()
+			if full {
+				return os.OpenFile("/dev/full", os.O_WRONLY, 0)
+			}
+			return create(path)
+		})
+		if s := r.Stats(); s.Active || !errors.Is(s.Err, syscall.ENOSPC) || s.Since.IsZero() {
+			t.Fatalf("with a full disk: %+v", s)
 		}
-		return create(path)
+		if b := r.set(1, 7); b != nil {
+			t.Error("the journal accepted a record that it cannot write")
+		}
+		mu.Lock()
+		full = false
+		mu.Unlock()
+		testkit.Await(t, "the journal is active again", func() bool { return r.Stats().Active })
+		r.Wait(r.set(2, 8)) // in or after the checkpoint
+		if next := start(t, journaltest.Crash(t, dir), nil); next.last[1] != 7 || next.last[2] != 8 {
+			t.Errorf("once active again: %v", next.last)
+		}
+		if err := r.stop(); err != nil {
+			t.Fatal(err)
+		}
+		log := r.log.String()
+		if strings.Count(log, "not kept on disk") != 1 || strings.Count(log, "kept on disk again") != 1 {
+			t.Errorf("log:\n%s", log)
+		}
 	})
-	if s := r.Stats(); s.Active || !errors.Is(s.Err, syscall.ENOSPC) || s.Since.IsZero() {
-		t.Fatalf("with a full disk: %+v", s)
-	}
-	if b := r.set(1, 7); b != nil {
-		t.Error("the journal accepted a record that it cannot write")
-	}
-	mu.Lock()
-	full = false
-	mu.Unlock()
-	testkit.Await(t, "the journal is active again", func() bool { return r.Stats().Active })
-	r.Wait(r.set(2, 8)) // in or after the checkpoint
-	if next := start(t, journaltest.Crash(t, dir), nil); next.last[1] != 7 || next.last[2] != 8 {
-		t.Errorf("once active again: %v", next.last)
-	}
-	if err := r.stop(); err != nil {
-		t.Fatal(err)
-	}
-	if log := r.log.String(); strings.Count(log, "not kept on disk") != 1 || strings.Count(log, "kept on disk again") != 1 {
-		t.Errorf("log:\n%s", log)
-	}
 }
 
 // failing is a segment whose write fails after some successful ones, as when a disk becomes full.
@@ -274,27 +284,28 @@ func (f *failing) Write(b []byte) (int, error) {
 }
 
 func TestAFailedWriteLetsEverybodyGo(t *testing.T) {
-	long.Test(t)
-	dir := t.TempDir()
-	first := true
-	r := start(t, dir, func(path string) (File, error) {
-		f, err := create(path)
-		if err != nil || !first {
-			return f, err
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		first := true
+		r := start(t, dir, func(path string) (File, error) {
+			f, err := create(path)
+			if err != nil || !first {
+				return f, err
+			}
+			first = false
+			return &failing{quick{f.(*os.File)}, 3}, nil
+		})
+		for i := range 5 {
+			if b := r.set(1, byte(i)); b != nil {
+				r.Wait(b)
+			}
 		}
-		first = false
-		return &failing{quick{f.(*os.File)}, 3}, nil
+		testkit.Await(t, "the journal fails and is active again", func() bool { s := r.Stats(); return s.Active && s.Failures > 0 })
+		r.Wait(r.set(2, 1))
+		if got := start(t, journaltest.Crash(t, dir), nil).last[1]; got != 4 {
+			t.Errorf("%d is there, 4 was the last", got)
+		}
 	})
-	for i := range 5 {
-		if b := r.set(1, byte(i)); b != nil {
-			r.Wait(b)
-		}
-	}
-	testkit.Await(t, "the journal fails and is active again", func() bool { s := r.Stats(); return s.Active && s.Failures > 0 })
-	r.Wait(r.set(2, 1))
-	if got := start(t, journaltest.Crash(t, dir), nil).last[1]; got != 4 {
-		t.Errorf("%d is there, 4 was the last", got)
-	}
 }
 
 // stuck is a segment whose sync does not return while the gate is closed.
@@ -341,25 +352,27 @@ func TestAStuckDiskIsGivenUp(t *testing.T) {
 }
 
 func TestOneProcessWrites(t *testing.T) {
-	dir := t.TempDir()
-	r := start(t, dir, nil)
-	if err := New(Options{Dir: dir}).Replay(nil); !errors.Is(err, ErrInUse) {
-		t.Fatalf("got %v", err)
-	}
-	if err := r.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	next := start(t, dir, nil) // like the successor of an upgrade
-	next.Wait(next.set(3, 3))
-	if err := next.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if err := r.Begin(t.Context()); err != nil { // the successor has failed, and this process goes on
-		t.Fatal(err)
-	}
-	if !r.Stats().Active {
-		t.Errorf("stats %+v", r.Stats())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		r := start(t, dir, nil)
+		if err := New(Options{Dir: dir}).Replay(nil); !errors.Is(err, ErrInUse) {
+			t.Fatalf("got %v", err)
+		}
+		if err := r.Close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		next := start(t, dir, nil) // like the successor of an upgrade
+		next.Wait(next.set(3, 3))
+		if err := next.Close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if err := r.Begin(t.Context()); err != nil { // the successor has failed, and this process goes on
+			t.Fatal(err)
+		}
+		if !r.Stats().Active {
+			t.Errorf("stats %+v", r.Stats())
+		}
+	})
 }
 
 func FuzzScan(f *testing.F) {
