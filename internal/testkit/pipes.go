@@ -7,7 +7,7 @@ import (
 )
 
 // PipeListener accepts connections in memory. A server in a bubble of testing/synctest needs it, because simulated time
-// stands still while a goroutine waits for a real socket. The connections have no buffers: a write waits for its reader.
+// stands still while a goroutine waits for a real socket. Pipes have no buffers, so a write waits for its reader.
 type PipeListener struct {
 	conns     chan net.Conn
 	closed    chan struct{}

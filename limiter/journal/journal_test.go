@@ -300,7 +300,10 @@ func TestAFailedWriteLetsEverybodyGo(t *testing.T) {
 				r.Wait(b)
 			}
 		}
-		testkit.Await(t, "the journal fails and is active again", func() bool { s := r.Stats(); return s.Active && s.Failures > 0 })
+		testkit.Await(t, "the journal fails and is active again", func() bool {
+			s := r.Stats()
+			return s.Active && s.Failures > 0
+		})
 		r.Wait(r.set(2, 1))
 		if got := start(t, journaltest.Crash(t, dir), nil).last[1]; got != 4 {
 			t.Errorf("%d is there, 4 was the last", got)
