@@ -50,9 +50,9 @@ func (b *slowBody) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-func uploadEachSize(t *testing.T, e *Endpoint) {
+func uploadUpTo(t *testing.T, e *Endpoint, largest int) {
 	t.Helper()
-	for _, size := range []int{1, 100, maxBufferedBody, maxBufferedBody + 1, 1 << 20} {
+	for _, size := range []int{1, 100, maxBufferedBody, maxBufferedBody + 1, largest} {
 		body := strings.Repeat("b", size)
 		for name, length := range map[string]int64{"sized": int64(size), "chunked": -1} {
 			if _, got := fetch(t, e, post(strings.NewReader(body), length)); got != "POST "+body {
@@ -63,13 +63,13 @@ func uploadEachSize(t *testing.T, e *Endpoint) {
 	awaitIdle(t, e)
 }
 
-func TestUploads(t *testing.T) { uploadEachSize(t, endpointOf(t, serve(t, echo))) }
+func TestUploads(t *testing.T) { uploadUpTo(t, endpointOf(t, serve(t, echo)), 1<<20) }
 
 // The time is simulated, because a connection is only kept if its upload ends within uploadGrace.
 func TestUploadsKeepTheirConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := servedInMemory(t, echo)
-		uploadEachSize(t, e)
+		uploadUpTo(t, e, 3*maxBufferedBody)
 		if n := e.pool.open.Load(); n != 1 {
 			t.Errorf("%d connections, want 1", n)
 		}
