@@ -314,7 +314,9 @@ func (in *Response) WriteTo(w io.Writer) (written int64, err error) {
 		}
 	}
 	for drained := true; ; {
+		tookOneByte := false
 		if drained && in.mayFallSilent() {
+			tookOneByte = !in.c.plain
 			buf.release()
 			err := in.awaitBody()
 			buf = newBuffer(size16K)
@@ -327,7 +329,9 @@ func (in *Response) WriteTo(w io.Writer) (written int64, err error) {
 		if more && err == nil {
 			n, err = in.readMore(buf.b, n)
 		}
-		drained = n < len(buf.b)/2
+		// With TLS, awaitBody takes one byte of a record. That is no pause, or the whole body would go byte by byte.
+		restOfRecordWaits := tookOneByte && n == 1
+		drained = n < len(buf.b)/2 && !restOfRecordWaits
 		held := in.activeWatchdog()
 		held.enter(delivering)
 		if n > 0 {
