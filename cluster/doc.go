@@ -26,7 +26,8 @@
 //  3. No packet is longer than 1,400 bytes.
 //  4. A callback from the gossip library (memberlist) never waits for a subscriber, a disk or another node. Every queue
 //     has a limit, and the messages that it drops are counted.
-//  5. Two processes never read one socket: [Node.Handover] returns when this process has stopped.
+//  5. Two processes never read one socket: [Node.Handover] returns when this process has stopped. It has then
+//     handled all that it has read, or logged a warning.
 //  6. When [Node.Run] has returned, no goroutine of this package runs.
 //
 // # Concurrency

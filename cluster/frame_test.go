@@ -141,7 +141,7 @@ func FuzzMeta(f *testing.F) {
 func FuzzHandover(f *testing.F) {
 	h := handover{
 		name: "gw-1", nonce: 5, generation: 2, seq: 900, configured: "ab", keys: [][]byte{make([]byte, 32), make([]byte, 16)},
-		peers: map[NodeID]inheritedPeer{9: {since: time.Unix(1, 2), name: "gw-2", addr: netip.MustParseAddrPort("[2001:db8::1]:7946"), seen: [numSpaces]uint64{1, 2, 3}}},
+		peers: map[NodeID]inheritedPeer{9: {since: time.Unix(1, 2), name: "gw-2", addr: netip.MustParseAddrPort("[2001:db8::1]:7946"), windows: [numSpaces]window{{last: 1}, {last: 2}, {last: 3}}}},
 	}
 	f.Add(h.append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -153,7 +153,7 @@ func FuzzHandover(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if d := cmp.Diff(h, again, cmp.AllowUnexported(handover{}, inheritedPeer{}), cmp.Comparer(func(a, b netip.AddrPort) bool { return a == b })); d != "" {
+		if d := cmp.Diff(h, again, cmp.AllowUnexported(handover{}, inheritedPeer{}, window{}), cmp.Comparer(func(a, b netip.AddrPort) bool { return a == b })); d != "" {
 			t.Fatal(d)
 		}
 	})
@@ -201,7 +201,7 @@ func TestTheWindowTakesEveryNumberOnce(t *testing.T) {
 }
 
 func TestARestartedWindowTakesNothingOld(t *testing.T) {
-	for _, last := range []uint64{1, 63, 64, 65, 127, windowBits - 1, windowBits, windowBits + 1, 1 << 40} {
+	for _, last := range []uint64{0, 1, 63, 64, 65, 127, windowBits - 1, windowBits, windowBits + 1, 1 << 40} {
 		var w window
 		w.restart(last)
 		for back := range min(last+1, windowBits+100) {

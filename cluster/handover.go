@@ -14,7 +14,10 @@ import (
 //
 //	version  name  nonce (4)  generation (4)  seq (8)  configured keys' fingerprint
 //	count of keys  keys
-//	count of peers (2)  peers: id (8), since (8), name, address, seen (8 each)
+//	count of peers (2)  peers: id (8), since (8), name, address, newest number of each window (8 each)
+//	for each peer: id (8), bits of each window
+//
+// Versions up to 0.8 neither write nor read the last line. Without it, all numbers up to the newest count as seen.
 type handover struct {
 	name       string
 	nonce      uint32
@@ -45,8 +48,16 @@ func (h *handover) append(b []byte) []byte {
 		b = le.AppendUint64(b, uint64(p.since.UnixNano()))
 		b = fields.AppendText(b, p.name)
 		b = fields.AppendText(b, p.addr.String())
-		for _, s := range p.seen {
-			b = le.AppendUint64(b, s)
+		for _, w := range p.windows {
+			b = le.AppendUint64(b, w.last)
+		}
+	}
+	for id, p := range h.peers {
+		b = le.AppendUint64(b, uint64(id))
+		for _, w := range p.windows {
+			for _, word := range w.bits {
+				b = le.AppendUint64(b, word)
+			}
 		}
 	}
 	return b
@@ -69,10 +80,13 @@ func parseHandover(b []byte) (*handover, error) {
 		id := NodeID(r.Uint64())
 		p := inheritedPeer{since: time.Unix(0, int64(r.Uint64())), name: r.Text()}
 		p.addr, _ = netip.ParseAddrPort(r.Text())
-		for i := range p.seen {
-			p.seen[i] = r.Uint64()
+		for i := range p.windows {
+			p.windows[i].restart(r.Uint64())
 		}
 		h.peers[id] = p
+	}
+	if len(r.Rest()) > 0 {
+		h.readWindowBits(&r)
 	}
 	if r.Bad() || h.nonce == 0 || h.name == "" || len(h.keys) == 0 {
 		return nil, errHandover
@@ -80,10 +94,28 @@ func parseHandover(b []byte) (*handover, error) {
 	return h, nil
 }
 
+// readWindowBits reads which numbers below the newest have arrived. The others were overtaken, and may still come.
+func (h *handover) readWindowBits(r *fields.Reader) {
+	for range len(h.peers) {
+		id := NodeID(r.Uint64())
+		p, known := h.peers[id]
+		if !known {
+			r.Fail()
+			return
+		}
+		for i := range p.windows {
+			for word := range p.windows[i].bits {
+				p.windows[i].bits[word] = r.Uint64()
+			}
+		}
+		h.peers[id] = p
+	}
+}
+
 // Handover ends the node for a successor process that has the same sockets. It stops reading, so that what
-// arrives from now on waits for the successor. It ends without telling the peers, and returns what
-// [Options.Handover] of the successor takes. Run then returns. The peers notice nothing when the successor
-// runs within about a second.
+// arrives from now on waits for the successor, and handles what it has read. It ends without telling the peers, and
+// returns what [Options.Handover] of the successor takes. Run then returns. The peers notice nothing when the
+// successor runs within about a second.
 //
 // The bytes contain the keys.
 func (n *Node) Handover() ([]byte, error) {
@@ -91,7 +123,7 @@ func (n *Node) Handover() ([]byte, error) {
 		return nil, errors.New("the transport cannot stop reading")
 	}
 	n.sockets.StopReading()
-	n.awaitQuiet()
+	n.awaitDrained()
 	n.Close()
 	h := handover{
 		name: n.id.name, nonce: n.id.nonce, generation: n.id.generation, configured: n.id.configured,
@@ -106,9 +138,7 @@ func (n *Node) Handover() ([]byte, error) {
 		}
 		i := inheritedPeer{since: m.Since, name: m.Name, addr: m.Address}
 		p.mu.Lock()
-		for s := range i.seen {
-			i.seen[s] = p.windows[s].last
-		}
+		i.windows = p.windows
 		p.mu.Unlock()
 		h.seq = max(h.seq, p.seq[byDatagram].Load(), p.seq[byStream].Load())
 		if len(h.peers) < maxMembers {
@@ -116,26 +146,4 @@ func (n *Node) Handover() ([]byte, error) {
 		}
 	}
 	return h.append(nil), nil
-}
-
-// awaitQuiet waits until what was read has been handled. The library queues packets and does not say when
-// its queue is empty. A packet takes microseconds, so a few milliseconds without progress mean that it is.
-func (n *Node) awaitQuiet() {
-	const pause, timeout = 2 * time.Millisecond, 100 * time.Millisecond
-	handled := func() (sum uint64) {
-		sum = n.counters.accepted.Load()
-		for i := range n.counters.dropped {
-			sum += n.counters.dropped[i].Load()
-		}
-		return sum
-	}
-	quiet, last := 0, handled()
-	for began := time.Now(); quiet < 3 && time.Since(began) < timeout; {
-		time.Sleep(pause)
-		if now := handled(); now == last {
-			quiet++
-		} else {
-			quiet, last = 0, now
-		}
-	}
 }

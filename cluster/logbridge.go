@@ -45,6 +45,10 @@ func (l *logBridge) Write(line []byte) (int, error) {
 		strings.HasPrefix(text, "failed to receive: encryption is configured"):
 		l.n.drop(dropKey)
 	case strings.HasPrefix(text, "handler queue full"):
+		if strings.HasSuffix(text, marker) {
+			l.n.drain.rejected.Send()
+			return len(line), nil
+		}
 		l.n.drop(dropOverflow)
 	case strings.HasPrefix(text, "Refuting"), strings.HasPrefix(text, "Conflicting address"):
 		level = slog.LevelDebug // the first is routine after a restart, the second has an event of its own

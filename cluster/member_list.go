@@ -72,10 +72,10 @@ type view struct {
 
 // inheritedPeer is what a predecessor knew about an incarnation.
 type inheritedPeer struct {
-	since time.Time
-	seen  [numSpaces]uint64
-	addr  netip.AddrPort
-	name  string
+	since   time.Time
+	windows [numSpaces]window
+	addr    netip.AddrPort
+	name    string
 }
 
 func newMemberList(n *Node) *memberList {

@@ -41,6 +41,7 @@ type Node struct {
 	pending      pendingEntries
 	keyResponses sync.Map // keyRequest → chan KeyStatus, while the request waits
 	lag          lag
+	drain        drain
 	syncs        chan syncJob
 	savedPeers   []savedPeer // of an earlier run; not changed after New
 
@@ -103,6 +104,7 @@ func New(o Options) (*Node, error) {
 	n.o.Config.Secret, n.o.Config.AcceptSecrets = "", nil
 	n.members = newMemberList(n)
 	n.broadcasts.init(n)
+	n.drain.init()
 	n.pending.wake = wait.NewSignal()
 	n.keyring, err = newKeyring(id.keys)
 	if err != nil {
@@ -167,7 +169,8 @@ func (n *Node) Run(ctx context.Context) error {
 		n.endMu.Unlock()
 		return nil
 	}
-	list, err := memberlist.Create(n.profile())
+	n.drain.config = n.profile()
+	list, err := memberlist.Create(n.drain.config)
 	if err != nil {
 		n.endMu.Unlock()
 		n.end()
@@ -240,12 +243,15 @@ func (n *Node) end() {
 // process's sockets are closed, with or without Run.
 func (n *Node) Close() {
 	n.end()
-	n.mu.Lock()
-	started := n.started
-	n.mu.Unlock()
-	if started {
+	if n.hasStarted() {
 		<-n.done
 	}
+}
+
+func (n *Node) hasStarted() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.started
 }
 
 // AnnounceLeave tells the peers that this node is about to leave. It stays a member, but once it is silent it counts as

@@ -54,12 +54,7 @@ type peer struct {
 }
 
 func newPeer(n *Node, id NodeID, old inheritedPeer) *peer {
-	p := &peer{n: n, id: id}
-	for i, seq := range old.seen {
-		if seq > 0 {
-			p.windows[i].restart(seq)
-		}
-	}
+	p := &peer{n: n, id: id, windows: old.windows}
 	// After a handover this is above all numbers that the predecessor used; otherwise any number will do.
 	base := n.broadcasts.seq.Load()
 	p.seq[byDatagram].Store(base)

@@ -92,9 +92,11 @@ type syncJob struct {
 }
 
 func (n *Node) queueSync(j syncJob) {
+	n.drain.inFlight.Add(1)
 	select {
 	case n.syncs <- j:
 	default:
+		n.drain.inFlight.Add(-1)
 		n.drop(dropOverflow)
 	}
 }
@@ -107,6 +109,7 @@ func (n *Node) syncLoop() {
 			if n.handleSync(j) != nil {
 				n.drop(dropMalformed)
 			}
+			n.drain.inFlight.Add(-1)
 		case <-n.ctx.Done():
 			return
 		}

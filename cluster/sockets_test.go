@@ -285,6 +285,7 @@ func TestAnUpgradeIsNotNoticed(t *testing.T) {
 			}
 		}
 	}()
+	generations := []*Node{gw}
 	for generation := uint32(1); generation <= 10; generation++ {
 		next := duplicate(t, sockets[len(sockets)-1])
 		sockets = append(sockets, next)
@@ -293,6 +294,7 @@ func TestAnUpgradeIsNotNoticed(t *testing.T) {
 			t.Fatal(err)
 		}
 		gw = onLoopback(t, Options{Name: "gw", Sockets: next, Handover: state, Store: gw.replicated})
+		generations = append(generations, gw)
 		gw.Topic("rows").Subscribe(receive)
 		run(t, gw)
 		together(t, peer, gw)
@@ -311,7 +313,7 @@ func TestAnUpgradeIsNotNoticed(t *testing.T) {
 	total := int64(<-sent)
 	testkit.Eventually(t, testkit.Timeout, func() error {
 		if n := total - count.Load(); n > 0 {
-			return fmt.Errorf("%d of %d messages did not arrive; dropped by the last generation: %v", n, total, gw.Stats().Dropped)
+			return fmt.Errorf("%d of %d messages did not arrive; dropped: %v", n, total, losses(generations))
 		}
 		return nil
 	})
@@ -324,6 +326,22 @@ func TestAnUpgradeIsNotNoticed(t *testing.T) {
 		t.Errorf("the peer saw %v", events)
 	}
 	t.Logf("%d messages during ten upgrades, none lost, none twice", total)
+}
+
+// losses counts the frames that nodes have dropped, by reason, and the messages that are still in their queues.
+func losses(nodes []*Node) map[string]uint64 {
+	sum := map[string]uint64{}
+	for _, n := range nodes {
+		for reason, count := range n.Stats().Dropped {
+			if count > 0 {
+				sum[reason] += count
+			}
+		}
+		for _, topic := range n.topics {
+			sum["still queued"] += uint64(len(topic.queue))
+		}
+	}
+	return sum
 }
 
 func TestASuccessorMustHaveTheName(t *testing.T) {

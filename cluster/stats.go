@@ -58,7 +58,6 @@ var dropNames = [dropReasons]string{
 func (n *Node) drop(reason int) { n.counters.dropped[reason].Add(1) }
 
 type counters struct {
-	accepted            atomic.Uint64 // frames
 	dropped             [dropReasons]atomic.Uint64
 	conflicts           atomic.Uint64 // two addresses had one name
 	joins, joinFailures atomic.Uint64

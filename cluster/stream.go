@@ -47,6 +47,7 @@ func (p *peer) stream(b []byte) error {
 	}
 	r.queue = append(r.queue, b)
 	r.bytes += len(b)
+	p.n.drain.inFlight.Add(1)
 	return nil
 }
 
@@ -86,6 +87,7 @@ func (p *peer) sendStreams() {
 			p.n.counters.reliableFailed.Add(1)
 			p.n.counters.reliableLog.Warn(p.n.log, "message not delivered", attrNode(p), attrError(err))
 		}
+		p.n.drain.inFlight.Add(-1)
 	}
 }
 

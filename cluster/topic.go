@@ -146,6 +146,10 @@ func (n *Node) send(to NodeID, f frame, payload []byte, reliable bool) error {
 // receive handles a frame from the library. It must not block or keep b. For streams it is called from many
 // goroutines, for packets from one.
 func (n *Node) receive(b []byte) {
+	if string(b) == marker {
+		n.drain.arrived.Send()
+		return
+	}
 	if reason := n.accept(b); reason != notDropped {
 		n.drop(reason)
 	}
@@ -172,7 +176,6 @@ func (n *Node) accept(b []byte) (reason int) {
 	case broadcast && n.o.Now().Sub(time.UnixMilli(f.sent)).Abs() > broadcastAge:
 		return dropStale
 	}
-	n.counters.accepted.Add(1)
 	payload, partOK := f.payload, true
 	p.mu.Lock()
 	fresh := p.windows[f.space()].accept(f.seq)
@@ -254,10 +257,12 @@ func (t *Topic) deliver(from NodeID, payload []byte) (reason int) {
 		return notDropped
 	}
 	b := append(getBuffer(len(payload)), payload...)
+	t.n.drain.inFlight.Add(1)
 	select {
 	case t.queue <- delivery{from, b}:
 		return notDropped
 	default:
+		t.n.drain.inFlight.Add(-1)
 		putBuffer(b)
 		return dropOverflow
 	}
@@ -281,6 +286,7 @@ func (t *Topic) run() {
 func (t *Topic) call(d delivery) {
 	t.subscriber(d.from, d.payload)
 	putBuffer(d.payload)
+	t.n.drain.inFlight.Add(-1)
 }
 
 // buffers are reused for queued payloads. Buffers larger than a datagram are left to the garbage collector.

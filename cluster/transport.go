@@ -79,7 +79,8 @@ type socketTransport struct {
 	packets           chan *memberlist.Packet
 	streams           chan net.Conn
 	bytesIn, bytesOut atomic.Uint64
-	refused           atomic.Uint64 // streams beyond the limits
+	refused           atomic.Uint64                     // streams beyond the limits
+	marker            atomic.Pointer[memberlist.Packet] // the last packet for markerNode
 
 	ctx    context.Context // ends with Shutdown
 	cancel context.CancelFunc
@@ -208,6 +209,10 @@ func (t *socketTransport) WriteTo(b []byte, addr string) (time.Time, error) {
 
 // WriteToAddress sends a packet.
 func (t *socketTransport) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
+	if a == markerAddress {
+		t.marker.Store(markerPacket(b))
+		return time.Now(), nil
+	}
 	to, err := netip.ParseAddrPort(a.Addr)
 	if err != nil {
 		return time.Time{}, err

@@ -74,6 +74,18 @@ func (t *socketTransport) hasRoom(s *stream) bool {
 	return sameKind < maxStreams && (!s.incoming || sameSource < maxPerSource)
 }
 
+// hasIncoming reports whether a stream that was accepted is still open.
+func (t *socketTransport) hasIncoming() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for s := range t.conns {
+		if s.incoming {
+			return true
+		}
+	}
+	return false
+}
+
 // count counts n more bytes of s, and closes streams until the limits hold again.
 func (t *socketTransport) count(s *stream, n int) error {
 	t.mu.Lock()
