@@ -76,7 +76,9 @@ func (c *lifeCluster) Wait(d time.Duration) { c.wait(d) }
 
 func (c *lifeCluster) Settled() (bool, error) { return len(c.steps) == 0, c.Err }
 
-func (c *lifeCluster) Billed(tenant int) (int64, error) { return c.tenants[tenant].billed, nil }
+func (c *lifeCluster) Billed(tenant int) (life.Invoice, error) {
+	return life.Invoice{Overage: c.tenants[tenant].billed}, nil
+}
 
 // advance does the steps of a change, each as soon as the one before is done.
 func (c *lifeCluster) advance() {

@@ -27,7 +27,9 @@ type account struct {
 	largest int64
 	// gathered is the cost of a rejected request whose node may have ended before it could return the tokens for it.
 	gathered int64
-	grants   []grant // oldest first
+	grants   grants
+	// limitGrants are the same losses for the count of its limit alone, without those of its overage and credit.
+	limitGrants grants
 }
 
 type admission struct {
@@ -40,6 +42,15 @@ type grant struct {
 	loss   int // its position in losses
 	effect effect
 	tokens int64
+}
+
+// grants are the losses of a tenant, oldest first.
+type grants []grant
+
+// withoutReserves returns an account with the same limit and use, but with no overage and no credit.
+func (a *account) withoutReserves() *account {
+	const noTier = ""
+	return &account{tokens: []string{noTier}, largest: a.largest, served: a.served}
 }
 
 // allowance is all that a tenant may be served in a tier.
@@ -55,19 +66,19 @@ func (a *account) dropOldAdmissions(at time.Duration) {
 	}
 }
 
-// forget grants a loss for one admitted request.
-func (a *account) forget(loss int, cost int64) {
-	last := len(a.grants) - 1
-	if last >= 0 && a.grants[last].loss == loss && a.grants[last].effect == forgets {
-		a.grants[last].tokens += cost
-		return
+// forget adds a loss for one admitted request.
+func (all grants) forget(loss int, cost int64) grants {
+	last := len(all) - 1
+	if last >= 0 && all[last].loss == loss && all[last].effect == forgets {
+		all[last].tokens += cost
+		return all
 	}
-	a.grants = append(a.grants, grant{loss, forgets, cost})
+	return append(all, grant{loss, forgets, cost})
 }
 
 // lost returns how many uses may be forgotten, and how many tokens may be written off, with some of the excuses.
-func (a *account) lost(granted excuse.Set) (forgotten, writtenOff int64) {
-	for _, g := range a.grants {
+func (all grants) lost(granted excuse.Set) (forgotten, writtenOff int64) {
+	for _, g := range all {
 		if !granted.Has(g.loss) {
 			continue
 		}
@@ -87,6 +98,6 @@ func (a *account) lost(granted excuse.Set) (forgotten, writtenOff int64) {
 
 // forgotten returns how many uses all losses together may have forgotten.
 func (a *account) forgotten() int64 {
-	forgotten, _ := a.lost(excuse.All)
+	forgotten, _ := a.grants.lost(excuse.All)
 	return forgotten
 }

@@ -9,6 +9,7 @@
 // change. The ledger counts what was served, and shares no code with the limiter. Through planned changes it demands
 // exact counts, and that nobody below a quota is rejected. After a fault it allows what the manual allows in that
 // mode. Headers must agree with the decision, and no more overage may be billed than was served above the allowance.
+// Less may be billed only by the amounts in the table unbilled.
 // In the simulation, Remaining must be near the truth outside faults. At the end, each tenant uses what it has left.
 //
 // Each exception to exact counts is a row with its sentence of the manual: in losses.go if it lasts, and in leeways.go

@@ -16,7 +16,10 @@ var Excuses = func() *excuse.Tally {
 	for _, l := range leeways {
 		all = append(all, l.Excuse)
 	}
-	return excuse.NewTally("the ledger of lives", append(all, unbilled)...)
+	for _, s := range unbilled {
+		all = append(all, s.Excuse)
+	}
+	return excuse.NewTally("the ledger of lives", all...)
 }()
 
 // exchange is a request with its response, before the ledger has entered it.
@@ -44,7 +47,7 @@ type bounds struct {
 
 // bounds returns the bounds with some of the excuses.
 func (x *exchange) bounds(granted excuse.Set) *bounds {
-	forgotten, writtenOff := x.a.lost(granted)
+	forgotten, writtenOff := x.a.grants.lost(granted)
 	b := &bounds{inFault: x.g.faultBegan, forgotten: forgotten}
 	b.least = x.allowance() - writtenOff
 	b.most = x.allowance() + forgotten
@@ -102,22 +105,5 @@ func (g *ledger) judge(q Request, r Response) error {
 			a.Name, a.served, q.Cost, q.Token, a.tokens, x.wrong(b), r, *b)
 	}
 	g.enter(a, q, r)
-	return nil
-}
-
-// judgeBill returns what is wrong with the overage that a tenant is billed.
-func (g *ledger) judgeBill(tenant int, billed int64) error {
-	a := g.accounts[tenant]
-	above := max(0, a.served-g.tier(a).Requests-a.Credit)
-	if g.tier(a).Overage == 0 {
-		above = 0
-	}
-	passes := func(granted excuse.Set) bool {
-		mayBeLess := g.hadFault && granted.Has(len(losses)+len(leeways))
-		return billed == above || (billed < above && mayBeLess)
-	}
-	if !g.run.Check(passes) {
-		return fmt.Errorf("%s has been served %d above its allowance, and is billed %d", a.Name, above, billed)
-	}
 	return nil
 }

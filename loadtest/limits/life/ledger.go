@@ -106,6 +106,7 @@ func (g *ledger) begin(c Change) {
 		for i, l := range losses {
 			if l.atChange != nil && l.atChange(g, a) {
 				a.grants = append(a.grants, grant{i, l.effect, l.tokens(g, a)})
+				a.limitGrants = append(a.limitGrants, grant{i, l.effect, l.tokens(g, a.withoutReserves())})
 			}
 		}
 	}
@@ -180,7 +181,8 @@ func (g *ledger) enter(a *account, q Request, r Response) {
 	for i := range losses {
 		applies := losses[i].atAdmission
 		if applies != nil && applies(g, a) {
-			a.forget(i, q.Cost)
+			a.grants = a.grants.forget(i, q.Cost)
+			a.limitGrants = a.limitGrants.forget(i, q.Cost)
 		}
 	}
 }

@@ -182,10 +182,6 @@ var leeways = []leeway{
 	},
 }
 
-// unbilled is the last excuse of the ledger, and the only one for an invoice. It applies after any fault.
-var unbilled = excuse.Plans("overage is not billed after a fault",
-	separateCounts, "As many requests are served from the overage without being billed.")
-
 const (
 	// remainingLag is how long the uses at one node may be missing in the headers of another: a batch and a gossip.
 	remainingLag = 3200 * time.Millisecond

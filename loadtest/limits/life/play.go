@@ -18,8 +18,15 @@ type Cluster interface {
 	Ask(q Request) (r Response, sent bool, err error)
 	// Wait lets time pass.
 	Wait(d time.Duration)
-	// Billed returns the overage on a tenant's invoice.
-	Billed(tenant int) (int64, error)
+	// Billed returns a tenant's invoice.
+	Billed(tenant int) (Invoice, error)
+}
+
+// Invoice is a tenant's usage as the cluster reports it.
+type Invoice struct {
+	Overage int64
+	// LostByKills is how many requests the report lacks, but at most those of the last 10 seconds of killed nodes.
+	LostByKills int64
 }
 
 // Request is one request of a tenant.
@@ -243,9 +250,9 @@ func (p *player) checkBill(tenant int) error {
 	if p.ledger.tier(p.ledger.accounts[tenant]).Overage == 0 {
 		return nil
 	}
-	billed, err := p.Billed(tenant)
+	invoice, err := p.Billed(tenant)
 	if err != nil {
 		return err
 	}
-	return p.ledger.judgeBill(tenant, billed)
+	return p.ledger.judgeBill(tenant, invoice)
 }

@@ -38,6 +38,11 @@ func Plans(name string, sentences ...string) Excuse {
 	return Excuse{name, "guides/plans.md", sentences}
 }
 
+// Usage returns an excuse that quotes the guide to usage reports.
+func Usage(name string, sentences ...string) Excuse {
+	return Excuse{name, "guides/usage.md", sentences}
+}
+
 // Set is a set of excuses, by their positions in a table.
 type Set uint64
 
