@@ -102,7 +102,7 @@ $(SUITES_WITH_TARGET):
 gotest = bin/gotestsum --format pkgname --format-icons text --format-hide-empty-pkg --hide-summary skipped \
   --jsonfile bin/test-output/$@.json --raw-command -- $(GO) test $(1) -json -vet=off -timeout 30m
 NORACE = $(GO) tool -C test/tools norace <bin/test-output/test-race.json
-.PHONY: test-race test-norace test-computing test-tools test-timed test-e2e prebuilt older-releases modules
+.PHONY: test-race test-norace test-computing test-tools test-timed test-e2e prebuilt older-releases race-binary modules
 test-race: tested bin/gotestsum
 	CGO_ENABLED=1 $(call gotest) -p $(PACKAGES) $(RACE) ./...
 test-norace:
@@ -121,6 +121,8 @@ prebuilt: tested $(MODULES)
 	$(ROOMY) $(GO) run ./internal/testkit/prebuild
 older-releases:
 	$(ROOMY) $(GO) run ./internal/testkit/prebuild -all
+race-binary:
+	CGO_ENABLED=1 $(ROOMY) $(GO) build $(RACE) -ldflags '$(LDFLAGS)' -o bin/race/sluice ./cmd/sluice
 env-%:
 	@test/environments/install $*
 modules: $(MODULES)

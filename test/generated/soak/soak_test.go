@@ -3,7 +3,6 @@ package soak
 import (
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -59,14 +58,7 @@ func TestNodesLevelOff(t *testing.T) {
 // metrics of each name that it has had.
 func reload(e *production.Example, round int) {
 	name := fmt.Sprint("preview-", round%5)
-	text := strings.NewReplacer(
-		"\nx-route:", fmt.Sprintf("\n  %s: *service\nx-route:", name),
-		"\nroutes:\n", fmt.Sprintf("\nroutes:\n  - {path: /%[1]s/*, service: %[1]s, strip: /%[1]s}\n", name),
-	).Replace(e.Read(e.Dir, "sluice.yaml"))
-	for _, n := range e.Nodes {
-		e.Write(filepath.Join(n.Dir, "sluice.yaml"), text)
-		e.Command(n, "reload")
-	}
+	e.ReloadWithService(name)
 	e.Balanced("127.0.0.1").Get("/"+name+"/health", e.As("developer")).Want(http.StatusOK)
 }
 

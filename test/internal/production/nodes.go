@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 
 	"sluice/internal/testkit"
@@ -59,6 +60,19 @@ func (e *Example) Cmd(n *Node, args ...string) *exec.Cmd {
 	cmd.Dir = n.Dir
 	cmd.Env = append(os.Environ(), n.env...)
 	return cmd
+}
+
+// ReloadWithService reloads each node with the example's file and one more service, whose route is /NAME/*.
+func (e *Example) ReloadWithService(name string) {
+	e.t.Helper()
+	text := strings.NewReplacer(
+		"\nx-route:", fmt.Sprintf("\n  %s: *service\nx-route:", name),
+		"\nroutes:\n", fmt.Sprintf("\nroutes:\n  - {path: /%[1]s/*, service: %[1]s, strip: /%[1]s}\n", name),
+	).Replace(e.Read(e.Dir, "sluice.yaml"))
+	for _, n := range e.Nodes {
+		e.Write(filepath.Join(n.Dir, "sluice.yaml"), text)
+		e.Command(n, "reload")
+	}
 }
 
 // AdminToken returns the token that all nodes accept.

@@ -51,6 +51,10 @@ var suites = []suite{{
 	about: "A flooded node of 512 MiB serves a quiet tenant, and recovers. It needs ulimit -n 20000.",
 	steps: []step{{dir: "test/generated/crowd"}},
 }, {
+	name: "race", needs: []string{"race-binary"},
+	about: "The race detector finds nothing in the production example, with reloads and upgrades under traffic.",
+	steps: []step{{dir: "test/drills/race"}},
+}, {
 	name: "access", minutes: 3, needs: []string{prebuilt},
 	about: "No caller reaches a route that is closed to it, even during a change.",
 	steps: []step{{dir: "test/generated/access"}},
