@@ -28,14 +28,8 @@ import (
 	"sluice/telemetry"
 )
 
-// How documents are fetched.
-const (
-	fetchTimeout = 10 * time.Second
-	// retryAfter is the wait after a failed fetch while there is no document yet, or one of its roots is uncertain.
-	retryAfter = 2 * time.Second
-	// poll is how often the library checks which documents are due.
-	poll = 500 * time.Millisecond
-)
+// poll is how often the library checks which documents are due.
+const poll = 500 * time.Millisecond
 
 // Location is where the document of a service comes from.
 type Location struct {
@@ -59,6 +53,10 @@ type Source struct {
 	location Location
 	live     atomic.Pointer[Document]
 	roots    atomic.Pointer[[]string] // see Roots
+
+	refreshing atomic.Bool // the refresh that sets it owns pace and probes
+	pace       pace
+	probes     probeSchedule
 
 	// Guarded by the library's mutex.
 	due       time.Time
@@ -153,28 +151,34 @@ func (l *Library) Use(inUse ...*Source) {
 
 // Run keeps the documents current until ctx is done.
 func (l *Library) Run(ctx context.Context) error {
+	var refreshes sync.WaitGroup
 	for range wait.Poll(ctx, poll) {
-		l.refresh(ctx, time.Now())
+		l.startDue(ctx, time.Now(), &refreshes)
 	}
+	refreshes.Wait()
 	return nil
 }
 
-// refresh reads the sources that are due, all at the same time, so that a service that does not answer delays no
-// other.
-func (l *Library) refresh(ctx context.Context, now time.Time) {
-	var all sync.WaitGroup
+// startDue starts a refresh of each source that is due, so that a service that does not answer delays no other.
+func (l *Library) startDue(ctx context.Context, now time.Time, refreshes *sync.WaitGroup) {
 	l.mu.Lock()
+	defer l.mu.Unlock()
 	for _, s := range l.sources {
-		if !now.Before(s.due) {
-			all.Go(func() {
-				l.refreshSource(ctx, s)
-				l.tellRootFromMount(ctx, s)
-			})
+		if now.Before(s.due) || !s.refreshing.CompareAndSwap(false, true) {
+			continue
 		}
+		refreshes.Go(func() {
+			defer s.refreshing.Store(false)
+			l.refreshSource(ctx, s)
+			l.tellRootFromMount(ctx, s)
+		})
 	}
-	l.mu.Unlock()
-	all.Wait()
 }
+
+// statusError is the status of a response without a document.
+type statusError int
+
+func (e statusError) Error() string { return fmt.Sprintf("status %d", int(e)) }
 
 // errUnchanged means that the document has not changed.
 var errUnchanged = errors.New("the document has not changed")
@@ -188,7 +192,7 @@ func (l *Library) refreshSource(ctx context.Context, s *Source) {
 	l.mu.Unlock()
 	large := largeSlot{slots: l.large}
 	defer large.release()
-	text, tag, err := s.location.fetch(ctx, tag, &large)
+	text, tag, err := s.location.fetch(ctx, tag, &large, &s.pace)
 	var d *Document
 	sum := sha256.Sum256(text)
 	switch {
@@ -205,7 +209,10 @@ func (l *Library) refreshSource(ctx context.Context, s *Source) {
 	defer l.mu.Unlock()
 	s.sum = before
 	s.refused = refused
-	s.due = time.Now().Add(s.location.Interval)
+	s.due = time.Now().Add(s.pace.pause(s.location.Interval, false))
+	if !errors.Is(err, errUnchanged) { // the service may have been replaced
+		s.probes = probeSchedule{}
+	}
 	service := s.location.Service
 	switch {
 	case err == nil:
@@ -213,7 +220,7 @@ func (l *Library) refreshSource(ctx context.Context, s *Source) {
 		s.tag = tag
 		l.log.Info("a new OpenAPI document of a service is in use",
 			telemetry.KeyService, service, "operations", d.Operations, "version", d.Version)
-		if l.dir != "" && s.location.File == "" {
+		if l.dir != "" && s.location.File == "" && l.sources[service] == s { // a reload may have replaced s
 			if err := saveCopy(l.copyOf(service), text); err != nil {
 				l.log.Warn("a copy of an OpenAPI document cannot be saved",
 					telemetry.KeyService, service, telemetry.KeyError, err)
@@ -224,7 +231,7 @@ func (l *Library) refreshSource(ctx context.Context, s *Source) {
 	case ctx.Err() != nil:
 	default:
 		if known := s.Document(); known == nil || slices.ContainsFunc(known.bases, s.mayBeMount) {
-			s.due = time.Now().Add(min(retryAfter, s.location.Interval))
+			s.due = time.Now().Add(s.pace.pause(s.location.Interval, true))
 		}
 		if text := err.Error(); text != s.lastError { // log it once
 			s.lastError = text
@@ -242,8 +249,10 @@ func saveCopy(path string, text []byte) error {
 	return atomicfile.Write(path, text, 0o644)
 }
 
-// fetch reads the document from the first place that has it.
-func (l *Location) fetch(ctx context.Context, tag string, large *largeSlot) (text []byte, newTag string, err error) {
+// fetch reads the document from its file or its URLs.
+func (l *Location) fetch(
+	ctx context.Context, tag string, large *largeSlot, p *pace,
+) (text []byte, newTag string, err error) {
 	if l.File != "" {
 		if err := large.take(ctx); err != nil {
 			return nil, "", err
@@ -251,8 +260,15 @@ func (l *Location) fetch(ctx context.Context, tag string, large *largeSlot) (tex
 		text, err = textfile.ReadUpTo(l.File, MaxSize)
 		return text, "", err
 	}
-	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
-	defer cancel()
+	err = p.measure(ctx, func(ctx context.Context) error {
+		text, newTag, err = l.getFirst(ctx, tag, large)
+		return err
+	})
+	return text, newTag, err
+}
+
+// getFirst reads the document from the first URL that has it.
+func (l *Location) getFirst(ctx context.Context, tag string, large *largeSlot) (text []byte, newTag string, err error) {
 	urls := l.URLs
 	if l.Current != nil {
 		urls = l.Current()
@@ -307,7 +323,7 @@ func (l *Location) get(
 	case a.StatusCode == http.StatusNotModified && tag != "":
 		return nil, tag, errUnchanged
 	case a.StatusCode != http.StatusOK:
-		return nil, "", fmt.Errorf("%s answers with status %d", weburl.Public(url), a.StatusCode)
+		return nil, "", fmt.Errorf("%s answers with %w", weburl.Public(url), statusError(a.StatusCode))
 	}
 	text, err := large.readAll(ctx, a.Body)
 	return text, a.Header.Get("ETag"), err
@@ -331,7 +347,7 @@ func (s *largeSlot) take(ctx context.Context) error {
 		s.taken = true
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("wait for other large documents: %w", ctx.Err())
+		return fmt.Errorf("wait for other large documents: %w", context.Cause(ctx))
 	}
 }
 

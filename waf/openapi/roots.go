@@ -3,6 +3,8 @@ package openapi
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -30,11 +32,38 @@ func (s *Source) mayBeMount(prefix string) bool {
 	return prefix != s.ownRoot && withoutPrefix(s.location.URLs, prefix) != nil
 }
 
-// tellRootFromMount asks for a document without the path of its server. A failure proves nothing, so the next refresh
-// asks again.
+// probeSchedule spaces the requests of tellRootFromMount while a document stays the same. They never end, because a
+// replica of another version may have responded.
+type probeSchedule struct {
+	gap  int // in refreshes, from the last request to the next
+	skip int // how many refreshes still pass without one
+}
+
+// maxProbeGap is an hour at the default interval.
+const maxProbeGap = 120
+
+func (p *probeSchedule) backOff() {
+	p.gap = min(max(1, 3*p.gap), maxProbeGap)
+	p.skip = p.gap - 1
+}
+
+// isTransient reports whether a fetch has failed in a way that says nothing about its path.
+func isTransient(err error) bool {
+	if status, ok := errors.AsType[statusError](err); ok {
+		return status >= http.StatusInternalServerError || status == http.StatusTooManyRequests
+	}
+	return err != nil
+}
+
+// tellRootFromMount asks for a document without the path of its server. A transient failure proves nothing, so the next
+// refresh asks again, unless the request has kept the service busy.
 func (l *Library) tellRootFromMount(ctx context.Context, s *Source) {
 	prefix := l.possibleMount(s)
 	if prefix == "" {
+		return
+	}
+	if s.probes.skip > 0 {
+		s.probes.skip--
 		return
 	}
 	elsewhere := s.location
@@ -44,7 +73,11 @@ func (l *Library) tellRootFromMount(ctx context.Context, s *Source) {
 	}
 	large := largeSlot{slots: l.large}
 	defer large.release()
-	text, _, err := elsewhere.fetch(ctx, "", &large)
+	timing := s.pace // a copy, so that the other document does not slow the refreshes of this one
+	text, _, err := elsewhere.fetch(ctx, "", &large, &timing)
+	if !isTransient(err) || timing.last > retryAfter {
+		s.probes.backOff()
+	}
 	if err != nil {
 		return
 	}

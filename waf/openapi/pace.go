@@ -1,0 +1,73 @@
+package openapi
+
+import (
+	"context"
+	"errors"
+	"net/http/httptrace"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// transferTimeout bounds the time to connect, and the time to receive a response that has begun.
+	transferTimeout = 10 * time.Second
+	// A service has twice as long to begin its response as it took the last time, within these bounds. It goes on
+	// building a document when the gateway gives up, so to ask again costs it more than to wait.
+	minBuildTimeout, maxBuildTimeout = 30 * time.Second, 4 * time.Minute
+
+	// The pause between two fetches is pauseFactor times their duration, up to maxPause.
+	pauseFactor, maxPause = 20, 5 * time.Minute
+	// retryAfter is the pause after a failed fetch while there is no document yet, or one of its roots is uncertain.
+	// Failures that are slow extend it up to maxRetryAfter.
+	retryAfter, maxRetryAfter = 2 * time.Second, 30 * time.Second
+)
+
+var errTimeout = errors.New("the service has not sent the document in time")
+
+// pace times the fetches of a document. Some services build it anew for each request, and serve nothing else meanwhile.
+type pace struct {
+	last, previous time.Duration // how long the service had the last two requests; 0: it was not reached
+	failed         bool          // the last fetch has failed
+	timedOut       bool          // it has failed by a timeout
+}
+
+// measure runs a fetch under the timeouts, and records its duration and outcome.
+func (p *pace) measure(ctx context.Context, fetch func(context.Context) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	timeout := time.AfterFunc(transferTimeout, func() { cancel(errTimeout) })
+	defer timeout.Stop()
+	buildTimeout := min(max(2*p.last, minBuildTimeout), maxBuildTimeout)
+	var connected atomic.Pointer[time.Time]
+	err := fetch(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GotConn: func(httptrace.GotConnInfo) {
+			connected.Store(new(time.Now()))
+			timeout.Reset(buildTimeout)
+		},
+		GotFirstResponseByte: func() { timeout.Reset(transferTimeout) },
+	}))
+	p.previous = p.last
+	p.last = 0
+	if since := connected.Load(); since != nil {
+		p.last = time.Since(*since)
+	}
+	p.failed = err != nil && !errors.Is(err, errUnchanged)
+	p.timedOut = p.failed && ctx.Err() != nil
+	return err
+}
+
+// pause returns the time until the next fetch. It is urgent if routes may be unguarded until a fetch succeeds.
+func (p *pace) pause(interval time.Duration, urgent bool) time.Duration {
+	usual := min(p.last, p.previous) // one slow response, as during a deployment, must not delay the new document
+	if urgent {
+		interval = min(interval, retryAfter)
+	}
+	switch {
+	case urgent && p.timedOut:
+		// The growing timeout is the backoff. A service that listens while it starts finds a request waiting.
+		return interval
+	case urgent && p.failed:
+		return max(interval, min(2*usual, maxRetryAfter))
+	}
+	return max(interval, min(pauseFactor*usual, maxPause))
+}
