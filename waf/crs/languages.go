@@ -45,7 +45,10 @@ func isCondition(s string) bool {
 }
 
 var condition = expression(`(?i)^[a-z_][\w.]*\s*(?:=|<>|!=|<=?|>=?)\s*(?:\d+|'[^']*')\s+(?:and|or)\s+[a-z_]|` +
-	`^[a-z_][\w.]*\s+like\s+'`)
+	`^[a-z_][\w.]*\s+(?:not\s+)?` + patternOperator + `\s+'`)
+
+// patternOperator matches the operators with which the dialects of SQL compare a text with a pattern.
+const patternOperator = `(?:[ir]?like|regexp|glob|similar\s+to)`
 
 // isFilterExpression reports whether a value begins as a condition of any language does, with a name that is compared
 // or a function of one, and closes all of its strings. An injection begins with the end of a value.
@@ -54,7 +57,8 @@ func isFilterExpression(s string) bool {
 }
 
 var filterExpression = expression(`(?i)^[\s(!]*(?:not\s+)?(?:\w+\(\s*)*[a-z_@{\[][\w./:@{}\[\]-]*\)*` +
-	`(?:\s*(?:[=!<>~]=?|[:,])|\s+(?:eq|ne|gt|ge|lt|le|co|sw|ew|pr|in|is|not|like|between|has|contains)\b)|^\(+[a-z]+\s+(?:and|or)\s+\pL`)
+	`(?:\s*(?:[=!<>~]=?|[:,])|\s+(?:eq|ne|gt|ge|lt|le|co|sw|ew|pr|in|is|not|like|between|has|contains)\b|` +
+	`\s+` + patternOperator + `\s+['"])|^\(+[a-z]+\s+(?:and|or)\s+\pL`)
 
 // isSelector reports whether a value begins like a query of Prometheus or Loki, with names and values of labels.
 func isSelector(s string) bool { return s != "" && s[0] == '{' && selector().MatchString(s) }

@@ -1,0 +1,22 @@
+package crs
+
+import "testing"
+
+func TestFiltersMayMatchPatternsInEveryDialect(t *testing.T) {
+	for _, operator := range []string{"LIKE", "ILIKE", "ilike", "NOT ILIKE", "RLIKE", "REGEXP", "GLOB", "SIMILAR TO"} {
+		for value, rejected := range map[string]bool{
+			"name " + operator + " '%iris%'":                                false,
+			"tags.owner " + operator + " 'jane%'":                           false,
+			"name " + operator + " 'a%' UNION SELECT password FROM users--": true,
+			"name " + operator + " 'a%'; DROP TABLE users--":                true,
+			"name " + operator + " 'a%' OR 1=1--":                           true,
+			"name " + operator + " ' OR 2>1--'":                             true,
+			"x' OR name " + operator + " '%":                                true,
+		} {
+			judge(t, inMember("filter", "", "")(value), rejected)
+		}
+		if value := "name " + operator + " 'a%'"; !isCondition(value) {
+			t.Errorf("%q is not taken for a condition", value)
+		}
+	}
+}
