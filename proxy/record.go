@@ -194,6 +194,9 @@ func (g *Gateway) countMetrics(req *request) {
 	if req.operation != nil {
 		req.operation.Observe(&o)
 	}
+	if o.Service != nil && rec.Origin == response.FromUpstream && req.protocol.InOpenAPI() {
+		req.service().openAPI.Observe(rec.Path, req.operation != nil, rec.Status, req.response.Header())
+	}
 }
 
 // recoverFrom turns a panic into a 500 where that is still possible.

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -22,6 +23,25 @@ func wantTrouble(t *testing.T, when string, err error, text string) {
 	if (err == nil) != (text == "") || (err != nil && !strings.Contains(err.Error(), text)) {
 		t.Errorf("%s: the trouble is %v, want %q", when, err, text)
 	}
+}
+
+func TestADocumentThatMatchesNoRequestIsAProblem(t *testing.T) {
+	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+	}), "routes: [{path: /*, service: app, auth: none}]\n")
+	file := filepath.Join(t.TempDir(), "api.yaml")
+	if err := os.WriteFile(file, []byte(itemsDocument), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	g.deps.OpenAPI = openapi.NewLibrary("", nil)
+	g.apply(strings.Replace(g.text, "app: {", "app: {openapi: {file: "+file+", undocumented: pass}, ", 1))
+	for id := range 20 {
+		g.send(http.MethodGet, "/api/items/"+strconv.Itoa(id), "", "")
+	}
+	testkit.Await(t, "the problem", func() bool { return g.ValidationTrouble() != nil })
+	wantTrouble(t, "below a prefix", g.ValidationTrouble(), "none matches its OpenAPI document")
+	g.send(http.MethodGet, "/items/1", "", "")
+	testkit.Await(t, "its end", func() bool { return g.ValidationTrouble() == nil })
 }
 
 func TestValidationWithoutADocumentIsAProblem(t *testing.T) {

@@ -5,6 +5,8 @@ import (
 	"crypto/tls"
 	"fmt"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"sluice/conf"
 	"sluice/proxy/rewrite"
@@ -21,6 +23,8 @@ type Document struct {
 	rejects bool // false: it only reports
 	strict  bool // it is a fault if the document does not mention a path or method
 	fastAPI bool // a 422 has the form of FastAPI
+
+	coverage atomic.Pointer[coverage] // see coverageOf
 }
 
 // Opener opens the documents of services.
@@ -116,7 +120,8 @@ func (d *Document) Trouble(library *openapi.Library) error {
 	if d == nil || !d.checks {
 		return nil
 	}
-	if err := library.Trouble(d.Source); err != nil {
+	unmatched := d.coverageOf(d.Source.Document()).trouble(time.Now())
+	if err := cmp.Or(library.Trouble(d.Source), unmatched); err != nil {
 		return fmt.Errorf("service %s: %w", d.service, err)
 	}
 	return nil
