@@ -79,6 +79,10 @@ func (g *Gateway) finish(req *request) {
 	rec.Overhead = max(0, rec.Duration-rec.Wait-req.waitedForOthers())
 	rec.BytesIn, rec.BytesOut = req.body.Received()+req.exchange.Tunneled, req.response.BodyBytes
 	req.settle()
+	// The server has taken back the response header of a tunnel.
+	if req.response.Relayed && req.tunnel == nil && req.protocol.InOpenAPI() {
+		req.service().openAPI.Observe(rec.Path, req.operation != nil, rec.Status, req.response.Header())
+	}
 	if rec.KeyID == "" { // only for the log, by which its tenant can look the request up
 		rec.KeyID = who.ExpiredKeyID()
 	}
@@ -193,9 +197,6 @@ func (g *Gateway) countMetrics(req *request) {
 	g.deps.Metrics.Observe(&o)
 	if req.operation != nil {
 		req.operation.Observe(&o)
-	}
-	if o.Service != nil && rec.Origin == response.FromUpstream && req.protocol.InOpenAPI() {
-		req.service().openAPI.Observe(rec.Path, req.operation != nil, rec.Status, req.response.Header())
 	}
 }
 
