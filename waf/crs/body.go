@@ -96,10 +96,13 @@ func (in *inspection) readBody(r *Request, set *Settings) (x limitName, complete
 			s.View(in.contextOfText(i))
 			in.value(prefilter.XMLText, "", text)
 		}
-		s.View(inFull)
 		for _, text := range p.xml.attributes {
+			if in.e.byContext {
+				s.View(widestContextOfAttribute(text))
+			}
 			in.value(prefilter.XMLAttribute, "", text)
 		}
+		s.View(inFull)
 	case KindMultipart:
 		if p.form == formClear {
 			in.prefilterParts()

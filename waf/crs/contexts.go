@@ -37,6 +37,8 @@ const (
 	inTemplate              // a text with placeholders: uploads/${filename}
 	inMarkup                // an XML document in a query or a form
 	inFilterDocument        // JSON with operators of a filter, in a query or a form
+	inAttribute             // an attribute of XML, see forAttributes
+	inSchemaLocation        // an attribute with a list of namespaces and paths
 	numContexts      = iota
 )
 
@@ -116,7 +118,8 @@ func contextOfParameter(name string, a *pair, data bool) int {
 	switch {
 	case isToken(a.value):
 		return inToken
-	case (queryNames.has(name) || strings.HasPrefix(name, "$")), isSelect(a.value):
+	case (queryNames.has(name) || strings.HasPrefix(name, "$")), isSelect(a.value),
+		searchNames.has(name) && searchForWord().MatchString(a.value):
 		return inQuery
 	case isJSON(a.value) && !data: // alternativeParsings lists its content
 		if isFilter.has(name) {

@@ -133,8 +133,8 @@ func (in *inspection) giveBody(tx state, r *Request, whole bool) {
 	case p.kind == KindMultipart:
 		p.giveParts(vars)
 	case p.kind == KindXML:
-		vars.RequestXML().Set("/*", p.xml.texts)
-		vars.RequestXML().Set("//@*", p.xml.attributes)
+		vars.RequestXML().Set(xmlTexts, p.xml.texts)
+		vars.RequestXML().Set(xmlAttributes, p.xml.attributes)
 	case p.kind != KindJSON:
 		setVariable(vars.RequestBodyProcessor(), processors[p.kind])
 		setVariable(vars.RequestBody(), p.body)

@@ -50,6 +50,10 @@ var condition = expression(`(?i)^[a-z_][\w.]*\s*(?:=|<>|!=|<=?|>=?)\s*(?:\d+|'[^
 // patternOperator matches the operators with which the dialects of SQL compare a text with a pattern.
 const patternOperator = `(?:[ir]?like|regexp|glob|similar\s+to)`
 
+// searchForWord matches a whole condition such as name LIKE '%iris%', whose percent signs libinjection takes for
+// arithmetic. It has no room for an attack.
+var searchForWord = expression(`(?i)^[a-z_][\w.]* (?:not )?i?like '%\w+(?:[.-]\w+)*%'$`)
+
 // isFilterExpression reports whether a value begins as a condition of any language does, with a name that is compared
 // or a function of one, and closes all of its strings. An injection begins with the end of a value.
 func isFilterExpression(s string) bool {

@@ -20,3 +20,8 @@ func TestFiltersMayMatchPatternsInEveryDialect(t *testing.T) {
 		}
 	}
 }
+
+func TestAFilterInAQueryMaySearchForAWord(t *testing.T) {
+	judgeValues(t, "filter", false, "name LIKE '%iris%'", "tags.model ILIKE '%iris-v2%'")
+	judgeValues(t, "filter", true, "name ILIKE '%iris%' OR 1=1--", "name ILIKE '%1 OR 2>1--%'")
+}

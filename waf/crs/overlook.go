@@ -49,12 +49,13 @@ func (in *inspection) dropOverlooked(tx state, it *types.Interruption, v *Verdic
 // contextFilter tells which matches of rules do not count, because the rule does not apply in the context of what it
 // matched. It has the contexts of all parts of the request, with a bit for each.
 type contextFilter struct {
-	in      *inspection
-	args    map[string]struct{ value, name uint }
-	values  map[pair]uint   // of single arguments
-	cookies map[string]uint // by name
-	xml     uint            // of all texts
-	// originals are the arguments' values by [addressOf], because a match has only the transformed value.
+	in         *inspection
+	args       map[string]struct{ value, name uint }
+	values     map[pair]uint   // of single arguments
+	cookies    map[string]uint // by name
+	xml        uint            // of all texts
+	attributes map[string]uint // of XML, by value
+	// originals are the values of arguments and XML by [addressOf], because a match has only the transformed value.
 	originals map[*byte]string
 }
 
@@ -80,7 +81,20 @@ func (in *inspection) contextFilter(tx state) contextFilter {
 		f.xml |= 1 << in.contextOfText(i)
 		f.values[pair{value: text}] |= 1 << in.contextOfText(i)
 	}
+	if len(p.xml.attributes) > 0 {
+		f.addAttributes(tx)
+	}
 	return f
+}
+
+func (f *contextFilter) addAttributes(tx state) {
+	f.attributes = make(map[string]uint)
+	for i, value := range f.in.parsed.xml.attributes {
+		f.attributes[value] |= 1 << f.in.contextOfAttribute(i)
+	}
+	for _, a := range tx.Variables().RequestXML().FindAll() {
+		f.originals[addressOf(a.Key())] = a.Value()
+	}
 }
 
 func (f *contextFilter) add(a *pair, data bool) {
@@ -122,7 +136,7 @@ func (f contextFilter) remaining(m types.MatchedRule) []types.MatchData {
 
 // overlooks reports whether a rule applies in none of the contexts in which the matched text may stand.
 func (f contextFilter) overlooks(rule int, d types.MatchData) bool {
-	contexts := f.contextsOf(d)
+	contexts := f.contextsOf(rule, d)
 	for context := range numContexts {
 		if contexts>>context&1 != 0 && !f.in.e.profile.leavesOut(context, rule) {
 			return false
@@ -132,7 +146,7 @@ func (f contextFilter) overlooks(rule int, d types.MatchData) bool {
 }
 
 // contextsOf returns the contexts of the matched text, with a bit for each; 0: every rule applies.
-func (f contextFilter) contextsOf(d types.MatchData) uint {
+func (f contextFilter) contextsOf(rule int, d types.MatchData) uint {
 	switch d.Variable() {
 	case variables.Args, variables.ArgsGet, variables.ArgsPost, variables.ArgsPath:
 		name := strings.ToLower(d.Key())
@@ -146,7 +160,10 @@ func (f contextFilter) contextsOf(d types.MatchData) uint {
 	case variables.RequestCookies:
 		return f.cookies[d.Key()]
 	case variables.RequestXML:
-		if slices.Contains(f.in.parsed.xml.attributes, d.Value()) {
+		if d.Key() == xmlAttributes && slices.Contains(forAttributes, rule) {
+			return f.attributes[f.originals[addressOf(d.Key())]]
+		}
+		if d.Key() == xmlAttributes && f.attributes[d.Value()] != 0 {
 			return f.xml &^ (1 << inSecret)
 		}
 		return cmp.Or(f.values[pair{value: d.Value()}], f.xml)

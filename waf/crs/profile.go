@@ -195,6 +195,9 @@ func (p Profile) load() (*loaded, error) {
 		l.removed[r.ID] = forRequests || prefilter.Level(r) > p.Paranoia || slices.Contains(unsuitable, r.ID)
 	}
 	last := []byte(amend(l.rules, l.amendments, l.removed))
+	if !p.Web {
+		last = append(last, extendToAttributes(l.rules)...)
+	}
 	for _, r := range l.rules {
 		if l.removed[r.ID] {
 			last = fmt.Appendf(last, "SecRuleRemoveById %d\n", r.ID)

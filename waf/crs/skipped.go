@@ -63,6 +63,9 @@ var skippedRules = func() (out [numContexts]map[int]bool) {
 		inSelector: {{930120}},         // labels of logs contain file names
 		inTemplate: {{932130, 933135}}, // shells and PHP use the same placeholders
 		inMarkup:   {{941100, 941160}}, // browsers do not know the elements; addresses in attributes are still checked
+
+		inAttribute:      {{942100, 942160}},         // XPath has conditions, and tests have names like testSleep(int)
+		inSchemaLocation: {{942100, 942160, 770864}}, // a schema may be many directories up
 	} {
 		out[place] = make(map[int]bool)
 		for _, id := range slices.Concat(lists...) {

@@ -11,6 +11,7 @@ import (
 type document struct {
 	texts, attributes []string
 	elements          []string // for each text, the name of the element that begins before it, or ""
+	attributeNames    []string // for each of attributes
 	// joined has the texts of elements that comments, processing instructions or CDATA sections divide. Services
 	// read one text where the engine sees several.
 	joined []string
@@ -64,6 +65,7 @@ func readXML(body string, asHTML bool) (doc document) {
 			element = t.Name.Local
 			for _, a := range t.Attr {
 				doc.attributes = append(doc.attributes, a.Value)
+				doc.attributeNames = append(doc.attributeNames, a.Name.Local)
 			}
 		case xml.EndElement:
 			element = ""

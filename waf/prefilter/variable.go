@@ -63,7 +63,8 @@ type Vars uint64
 func (s Vars) Has(v Var) bool { return s>>v&1 != 0 }
 
 // inViews are the parts for which views select rules.
-const inViews Vars = 1<<ArgGet | 1<<ArgGetName | 1<<ArgPost | 1<<ArgPostName | 1<<Cookie | 1<<Body | 1<<XMLText
+const inViews Vars = 1<<ArgGet | 1<<ArgGetName | 1<<ArgPost | 1<<ArgPostName | 1<<Cookie | 1<<Body | 1<<XMLText |
+	1<<XMLAttribute
 
 // inBody reports whether v has entries from a request's body.
 func (v Var) inBody() bool {
