@@ -203,6 +203,9 @@ names the endpoints in usage and logs, and invalid requests are reported but not
 				fmt.Fprintf(cmd.ErrOrStderr(), "%s: change it, and start the gateway with: sluice serve\n", f.path)
 				fmt.Fprintln(cmd.ErrOrStderr(), openapi.NoAuthentication)
 			}
+			if f.path != "-" {
+				fmt.Fprintln(cmd.ErrOrStderr(), openapi.SmallQuota)
+			}
 			return f.report(cmd, nil)
 		},
 	}

@@ -22,6 +22,10 @@ var methods = []string{"get", "put", "post", "delete", "options", "head", "patch
 const NoAuthentication = "All callers are anonymous. To turn authentication on, name an issuer below auth in the " +
 	"file, and remove auth: none from the routes."
 
+// SmallQuota is the note for the quota of a new file.
+const SmallQuota = "Each address without a token may send 100 requests an hour, and then gets 429. One visit to a " +
+	"web application can need more: raise limits.anonymous in the file."
+
 // Probed is what a running service has shown beyond its document.
 type Probed struct {
 	HealthChecks []string // paths that the document may not have
@@ -102,7 +106,7 @@ func Read(from string, text []byte, probed Probed) (d *draft.Draft, notes []stri
 	if !routes.has(route{path: rest.Value.Path}) {
 		d.Routes = append(d.Routes, rest)
 	}
-	return d, notes, nil
+	return d, append(notes, SmallQuota), nil
 }
 
 // leaveToService lets the credentials of protected routes pass unchecked, and returns what to tell the user.

@@ -131,3 +131,16 @@ func TestAfterInitTheGatewayStartsWithoutItsServiceAndEnforcesNothing(t *testing
 	}
 	awaitMetricLine(t, g, `sluice_validation_requests_total{`)
 }
+
+func TestInitSaysThatItsQuotaIsSmall(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	document := filepath.Join(dir, "openapi.yaml")
+	if err := os.WriteFile(document, []byte("openapi: 3.1.0\npaths: {/a: {get: {}}}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	command := []string{"init", "--force", "-c", filepath.Join(dir, "sluice.yaml")}
+	note := []string{"100 requests an hour", "limits.anonymous"}
+	cli.Says(t, 0, note, command...)
+	cli.Says(t, 0, note, append(command, document)...)
+}
