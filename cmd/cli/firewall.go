@@ -153,10 +153,16 @@ requests of the last 24 hours would have passed.`
 			return Usagef("--reason is required")
 		}
 		body := given(cmd, "route", "tenant", "argument", "reason")
-		if id, err := strconv.Atoi(args[0]); err == nil {
-			body["rule"] = id
+		tag := ""
+		rule, err := strconv.Atoi(args[0])
+		if err == nil {
+			body["rule"] = rule
 		} else {
-			body["tag"] = args[0]
+			tag = args[0]
+			body["tag"] = tag
+		}
+		if warning := firewallapi.PathWarning(tag, firewallapi.Exclusion{Rule: rule, Argument: *argument}); warning != "" {
+			cmd.PrintErrln("warning:", warning)
 		}
 		id := cmp.Or(*name, exclusionName(args[0], *route, *tenant, *argument))
 		return a.put(cmd, resource("security-rules", id), body)

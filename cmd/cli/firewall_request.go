@@ -45,6 +45,9 @@ func printFalseAlarm(w io.Writer, x *firewallapi.FalseAlarm, dry bool) {
 		}
 		fmt.Fprintln(w)
 	}
+	if x.Warning != "" {
+		fmt.Fprintf(w, "warning: %s\n\n", x.Warning)
+	}
 	switch {
 	case x.Passes && len(x.Exclusions) == 0:
 		fmt.Fprintln(w, "the request passes already, so it needs no exclusion")

@@ -46,6 +46,7 @@ type FalseAlarm struct {
 	Passes     bool        `json:"passes"`
 	Limit      string      `json:"limit,omitempty"`
 	Others     Others      `json:"others"`
+	Warning    string      `json:"warning,omitempty"` // see PathWarning
 }
 
 // Others are the other requests of the last day that the exclusions would have let pass.
@@ -110,6 +111,7 @@ func (g *Group) allowRequest(c *api.Call) error {
 	for i := range x.Exclusions {
 		x.Exclusions[i].Name = x.nameOf(x.Exclusions[i])
 	}
+	x.Warning = PathWarning("", x.Exclusions...)
 	if x.Others, err = g.othersOf(c.R.Context(), x, id); err != nil {
 		return err
 	}

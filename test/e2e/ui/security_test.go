@@ -94,4 +94,13 @@ func TestUIFalseAlarm(t *testing.T) {
 	testkit.Await(t, "the rules are excluded", func() bool { return !isAttack() })
 	p.Click("Undo")
 	testkit.Await(t, "it is an attack again", isAttack)
+
+	id = u.Client(t).Get("/public/.htaccess").Header.Get("X-Request-Id")
+	visit(p, "/ui/requests?kind=attack&range=15m")
+	p.Sees("/public/.htaccess")
+	visit(p, "/ui/requests/"+id)
+	p.Click("Exclude rules…")
+	p.Sees("files such as /.env", "a route of its own")
+	p.Accessible()
+	browser.Picture(t, p, "exclude-path")
 }

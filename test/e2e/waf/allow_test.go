@@ -82,6 +82,29 @@ func TestOneDecisionForOneFalseAlarm(t *testing.T) {
 	})
 }
 
+func TestAnExclusionForAPathWarnsOfTheOtherPaths(t *testing.T) {
+	t.Parallel()
+	app := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(app.Close)
+	const route = "  - {name: site, path: /*, service: app, auth: none}\n"
+	g := testkit.StartGateway(t, allowConfig+route, map[string]any{"Upstream": app.URL})
+	client := testkit.NewClient(t, g.URL)
+	client.Get("/repo/raw/.htaccess", testkit.Header("X-Request-ID", "path")).Want(403)
+	client.Get("/?q=1%27%20OR%201=1--", testkit.Header("X-Request-ID", "query")).Want(403)
+	for args, want := range map[string]bool{
+		"--request path": true, "930130 --route site": true, "attack-lfi --route site": true,
+		"--request query": false, "attack-lfi --argument file": false,
+	} {
+		command := []string{"waf", "exclude", "-c", g.Config, "--dry-run", "--reason", "a repository"}
+		stdout, stderr, code := cli.Run(t, append(command, strings.Fields(args)...)...)
+		if out := stdout + stderr; code != 0 || strings.Contains(out, "/.env") != want {
+			t.Errorf("%s: want a warning: %v; got exit code %d and %s", args, want, code, out)
+		}
+	}
+	cli.Says(t, 0, []string{"a route of its own"}, "waf", "exclude", "-c", g.Config, "--request", "path", "--reason", "x")
+	client.Get("/.env").Want(200)
+}
+
 // Any node answers for a request that another one keeps.
 func TestAFalseAlarmOfAnotherNode(t *testing.T) {
 	t.Parallel()

@@ -95,6 +95,7 @@ components:
               rule: {type: integer}
               argument: {type: string, description: "The part of requests, such as json.items.*.note."}
         tried: {type: boolean, description: A node still had the request and inspected it again.}
+        warning: {type: string, description: "Present if an exclusion is for the path, and so opens other paths of the route."}
         passes: {type: boolean, description: "It was tried, and passes with the exclusions."}
         limit: {type: string, description: "The limit that it exceeds, which no exclusion changes."}
         others:

@@ -7353,6 +7353,8 @@ export interface components {
             tenant?: string;
             /** @description A node still had the request and inspected it again. */
             tried: boolean;
+            /** @description Present if an exclusion is for the path, and so opens other paths of the route. */
+            warning?: string;
         };
         FirewallRule: {
             /** @description sqli, xss, rce, protocol…, or own. */

@@ -51,6 +51,10 @@ export function Exclude({ rule: fixed, edited, onClose, ...suggested }: Props) {
           <Field label="Route" name="route" value={route} onInput={setRoute} help="Leave blank for all." />
           <TenantField value={tenant} onInput={setTenant} help="Leave blank for all." />
         </div>
+        <p><small>
+          An exclusion applies to every path of its route, even to <code>/.env</code>. To exempt one path, give it a
+          route of its own.
+        </small></p>
         <Field label="Argument" name="argument" value={given.argument} help="For example, json.note. Leave blank for the whole request." />
         {rule && (fixed ?? message) ? <Trial rule={rule} tenant={tenant.trim()} route={route.trim()} /> : null}
         <Field label="Reason" name="reason" value={edited?.reason} required placeholder="Forum posts contain SQL" />

@@ -37,6 +37,7 @@ export function FalseAlarm({ id, tenant, onClose }: { id: string; tenant: string
           <Form submit="Exclude" onSubmit={save} onCancel={onClose}>
             <Exclusions x={x} />
             <Outcome x={x} />
+            {x.warning && <p><Badge state="warn">Whole route</Badge> {x.warning}</p>}
             <Others others={x.others} onLeave={onClose} />
             {tenant && (
               <Field label="Applies to" name="tenant_only" options={[["", "All callers"], ["yes", `Only the tenant ${name}${name === tenant ? "" : ` (${tenant})`}`]]}
