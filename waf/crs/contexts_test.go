@@ -6,7 +6,7 @@ import (
 )
 
 // contextsByName are those that no shape leads to in an ordinary field or a search field.
-var contextsByName = []int{inCode, inSecret}
+var contextsByName = []int{inCode, inSecret, inAttribute, inSchemaLocation}
 
 // A new context needs a shape in TestNoShapeHidesAnAttack.
 func TestEachContextHasAShape(t *testing.T) {
@@ -44,6 +44,10 @@ func TestContextsHaveTheRulesOfProse(t *testing.T) {
 			return id == 770869 || id == 942160 // they apply to each of its strings
 		case inLabel:
 			return id == 942160 // Sleep (hours)
+		case inAttribute:
+			return id == 942160 // testSleep(int)
+		case inSchemaLocation:
+			return id == 942160 || id == 770864 // ../../../orders.xsd
 		}
 		return slices.Contains(contextsByName, context)
 	}
