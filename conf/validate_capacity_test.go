@@ -5,11 +5,15 @@ import (
 	"testing"
 )
 
-func TestACapacityIsFixedOrPerReplica(t *testing.T) {
+func TestACapacityIsOfOneKind(t *testing.T) {
 	for capacity, want := range map[string]string{
 		"40":                              "",
 		"{per_replica: 40, wait: 2s}":     "",
 		"{requests: 40, per_replica: 40}": "keep one of them",
+		"{per_tenant: 30, wait: 1m}":      "",
+		"{per_tenant: 30, requests: 40}":  "keep one of them",
+		"{per_tenant: 3, per_replica: 4}": "keep one of them",
+		"{per_tenant: 0}":                 "per_tenant",
 		"{wait: 2s}":                      "is missing",
 		"{per_replica: 0}":                "per_replica",
 	} {

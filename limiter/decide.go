@@ -155,6 +155,9 @@ func (l *Limiter) precheck(now Instant, charges []Charge, steps []step, d *Decis
 		}
 		tick, offsetNS := ch.Rule.at(now)
 		burst := s.bucket.burstExhaustedFor(ch.Rule, now, ch.Cost, q)
+		if ch.BurstPaid {
+			burst, q.Unanswered = 0, false
+		}
 		quota := s.bucket.exhaustedFor(ch.Rule, tick, offsetNS, s.cost)
 		if burst == 0 && quota == 0 {
 			continue
@@ -260,7 +263,7 @@ func (l *Limiter) chargeAddresses(now Instant, charges []Charge, steps []step, d
 func takeBursts(now Instant, charges []Charge, steps []step, d *Decision) bool {
 	for i := range charges {
 		ch, s := &charges[i], &steps[i]
-		if s.state != reserved || ch.Rule.intervalNS == 0 {
+		if s.state != reserved || ch.Rule.intervalNS == 0 || ch.BurstPaid {
 			continue
 		}
 		ok, asked := s.takeBurst(ch.Rule, now, ch.Cost, d)

@@ -99,6 +99,9 @@ func (b *bucket) fillStatus(ch *Charge, now Instant, c int64, tried bool, q *Quo
 	*q = Quota{Limit: r.limit.Tokens, ResetAfter: st.reset}
 	q.Remaining = min(max(0, tokensIn(b.word.Load())+st.free), q.Limit)
 	burst := b.burstWait(r, now, max(0, ch.Cost), q)
+	if ch.BurstPaid {
+		burst, q.Unanswered = 0, false
+	}
 	q.Wait = max(burst, st.wait)
 	q.BurstRefused = burst > 0 && st.wait == 0
 	if st.wait > 0 { // otherwise Unanswered is what the burst has said

@@ -37,7 +37,7 @@ func (g *Gateway) UsePosition(node inflight.Node) {
 	g.shares.node = node
 }
 
-// ScaleCapacities makes the capacities with per_replica follow the endpoints and the nodes that there are now.
+// ScaleCapacities makes the capacities with per_replica or per_tenant follow the present endpoints and nodes.
 func (g *Gateway) ScaleCapacities() {
 	g.shares.mu.Lock()
 	defer g.shares.mu.Unlock()
@@ -72,8 +72,13 @@ func (g *Gateway) Holders(n int) map[string][]inflight.Holder {
 
 // CollectCapacities emits the metrics of the services that have a capacity.
 func (g *Gateway) CollectCapacities(emit telemetry.Emit) {
+	emit("sluice_capacity_abandoned", float64(g.forwarding.Abandoned()))
 	for name, s := range g.Capacities() {
-		emit("sluice_capacity", float64(s.Capacity), name)
+		if s.PerTenant { // not sluice_capacity, by which users divide the requests of all tenants
+			emit("sluice_capacity_per_tenant", float64(s.Capacity), name)
+		} else {
+			emit("sluice_capacity", float64(s.Capacity), name)
+		}
 		emit("sluice_capacity_used", float64(s.InFlight), name)
 		emit("sluice_capacity_waiting", float64(s.Waiting), name)
 		emit("sluice_capacity_refused_total", float64(s.Full), name, "full")

@@ -51,6 +51,7 @@ func (req *request) trace() trace.Request {
 	who := &req.caller.Caller
 	j := trace.Request{
 		Charges: req.quota.Trace(), Tries: req.exchange.Tries(), Queued: req.exchange.Queued,
+		OwnSlots:      req.exchange.OwnSlots,
 		ServiceReason: req.choice.Reason,
 	}
 	j.UnknownTier, j.OverruledTier = req.snapshot.callers.UnusedTiers(who)

@@ -28,6 +28,9 @@ func (req *request) forward() {
 	if req.gateway.deps.Tracer != nil {
 		spans = &req.tracing.Trace
 	}
+	if !req.protocol.CancelsByLeaving() {
+		x.OutlastClient()
+	}
 	if rej := x.Send(req.delay, spans); rej != nil {
 		req.reject(rej)
 		return

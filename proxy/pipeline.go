@@ -39,7 +39,7 @@ var pipeline = [...]stage{
 	{"decide", (*request).decide},             // the route's authorizer and rule, on the request as the client sent it
 	{"transform", (*request).transform},       // after the firewall, which inspects the client's own request
 	{"validate", (*request).validate},         // the transformed request, which the service's document describes
-	{"concurrency", (*request).limitInFlight}, // may wait for the service; before the quotas, as it may reject
+	{"concurrency", (*request).limitInFlight}, // may pay the burst and wait; before the quotas, as it may reject
 	{"limit", (*request).chargeQuotas},        // last, so that a rejected request costs nothing
 	{"answer", (*request).respondDirectly},    // for routes that need no service
 	{"rewrite", (*request).buildRequest},      // builds a new request to the upstream

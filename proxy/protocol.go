@@ -16,8 +16,12 @@ import (
 type protocol interface {
 	// InOpenAPI reports whether the OpenAPI document of the service describes such requests.
 	InOpenAPI() bool
+	// EndsOtherCall reports whether a call in flight may wait for this message, which must then not queue behind it.
+	EndsOtherCall() bool
 	// SetFields completes the request to the service.
 	SetFields(*rewrite.Request)
+	// CancelsByLeaving reports whether a client cancels its call by disconnecting, so the service must notice that.
+	CancelsByLeaving() bool
 	// Watch looks at the head of the response. It returns the writer for a copy of the body, or nil.
 	Watch(status int, h http.Header) io.Writer
 	// Response changes the response of an endpoint, and may wait for its body.
@@ -65,6 +69,8 @@ func (p plainHTTP) EndBody()              { p.req.stream.End() }
 func (p plainHTTP) End(o outcome.Outcome) { p.req.payment.End(o) }
 
 func (plainHTTP) InOpenAPI() bool                                         { return true }
+func (plainHTTP) EndsOtherCall() bool                                     { return false }
+func (plainHTTP) CancelsByLeaving() bool                                  { return false }
 func (plainHTTP) SetFields(*rewrite.Request)                              {}
 func (plainHTTP) Response(int, http.Header, *body.Response, uint64) error { return nil }
 func (plainHTTP) IsCall() bool                                            { return false }

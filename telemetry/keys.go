@@ -57,6 +57,7 @@ const (
 	OutcomeInputRequired = "input_required" // an MCP server asks for a confirmation or other input
 	OutcomeCancelled     = "cancelled"      // the client has made the service fail
 	OutcomeStopped       = "stopped"        // a stop or an upgrade has cut it off
+	OutcomeOwnQueue      = "own_queue"      // it got 503 because its own tenant had all slots of capacity.per_tenant
 )
 
 // Ways to authenticate, in [Record].Auth and in the label method of

@@ -285,6 +285,15 @@ type Observation struct {
 	BytesOut int64         // response body
 }
 
+// class returns the index of the request's status class. A tenant that has filled its own slots is no failure of the
+// service, and must page nobody, so its 503 counts as 4xx.
+func (o *Observation) class() int {
+	if o.Outcome == OutcomeOwnQueue {
+		return classIndex(http.StatusTooManyRequests)
+	}
+	return classIndex(o.Status)
+}
+
 // failedWith2xx reports whether the live series count the request as 5xx although its status is 2xx. Alerts and charts
 // then see the failures of gRPC and MCP. The classes of Prometheus follow the status alone.
 func (o *Observation) failedWith2xx() bool {
@@ -298,7 +307,7 @@ func (m *Metrics) Observe(o *Observation) {
 		return
 	}
 	s := m.stripes.stripe()
-	class := classIndex(o.Status)
+	class := o.class()
 	slot := methodIndex(o.Method)*len(classes) + class
 	r := o.Route
 	if r == nil {

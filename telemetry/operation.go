@@ -25,7 +25,7 @@ type OperationMetrics struct {
 // Observe counts a request.
 func (o *OperationMetrics) Observe(r *Observation) {
 	o.latency[series.Index(r.Duration)].Add(1) // first, so that no collection has a request without its duration
-	o.requests[classIndex(r.Status)].Add(1)
+	o.requests[r.class()].Add(1)
 	if r.failedWith2xx() {
 		o.failed.Add(1)
 	}

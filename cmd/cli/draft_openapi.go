@@ -54,8 +54,8 @@ func (f *newFile) fromDocument(cmd *cobra.Command, from string, compile func(*co
 		return err
 	}
 	f.locateDocument(cmd.Context(), d.Services[0], from)
-	d.Services[0].Heading += " For a queue that is fair to tenants, add " +
-		"capacity: {per_replica: 40, wait: 1m} with the number of requests that a replica handles at once."
+	d.Services[0].Heading += " So that a busy tenant delays only itself, add " +
+		"capacity: {per_tenant: 30, wait: 1m} with three quarters of the requests that the service handles at once."
 	d.Title = []string{"The routes of " + from + "."}
 	if !f.forService() {
 		d.Title[0] += " Change this file, and start the gateway with: sluice serve"

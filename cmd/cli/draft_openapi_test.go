@@ -106,7 +106,7 @@ func TestInitSuggestsACapacityWithoutSettingOne(t *testing.T) {
 			t.Fatal(err)
 		}
 		text, err := os.ReadFile("sluice.yaml")
-		before, _, found := strings.Cut(string(text), "capacity: {per_replica: 40, wait: 1m}")
+		before, _, found := strings.Cut(string(text), "capacity: {per_tenant: 30, wait: 1m}")
 		line := before[strings.LastIndex(before, "\n")+1:]
 		if !found || !strings.Contains(line, "#") {
 			t.Errorf("%v: no comment with a capacity in %s (%v)", args, text, err)

@@ -73,7 +73,11 @@ func printServices(w io.Writer, list []configapi.Service) {
 	fmt.Fprintln(w, "\nSERVICE\tNODE\tCAPACITY\tIN FLIGHT\tWAITING\tREJECTED\tHELD BY")
 	for _, s := range list {
 		for _, c := range s.Capacity {
-			row(w, s.Name, c.Node, c.Requests, c.InFlight, c.Waiting, c.Refused, heldBy(c))
+			capacity := fmt.Sprint(c.Requests)
+			if c.PerTenant {
+				capacity += " for each tenant"
+			}
+			row(w, s.Name, c.Node, capacity, c.InFlight, c.Waiting, c.Refused, heldBy(c))
 		}
 	}
 }

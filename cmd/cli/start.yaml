@@ -8,7 +8,7 @@ services:
   app:
     upstreams: ["http://127.0.0.1:8000"]
     # health: {path: /health}      # skip upstreams that fail this check
-    # capacity: {per_replica: 40, wait: 1m}         # requests at once; more wait in a queue that is fair to tenants
+    # capacity: {per_tenant: 30, wait: 1m}          # requests of each tenant at once; more wait behind its own
     # openapi: {url: auto, undocumented: pass}      # usage by endpoint, from FastAPI's /openapi.json
 
 routes:

@@ -260,7 +260,7 @@ func (r *Routing) Services(ctx context.Context) (all []configapi.Service, nodes,
 			if c, ok := responses[node].Capacities[name]; ok {
 				one.Capacity = append(one.Capacity, configapi.CapacitySeen{
 					Node: node, Requests: c.Capacity, InFlight: c.InFlight, Waiting: c.Waiting, Refused: c.Full + c.Late,
-					Holders: responses[node].holdersOf(name),
+					PerTenant: c.PerTenant, Holders: responses[node].holdersOf(name),
 				})
 			}
 			for _, reported := range responses[node].Services {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sluice/telemetry"
@@ -14,6 +15,7 @@ type Node struct {
 	metrics   *telemetry.Metrics
 	log       *slog.Logger
 	queueWait func(time.Duration) // records how long a request waited for its service
+	abandoned atomic.Int64        // calls that keep a slot after their clients have left
 
 	copies       sync.WaitGroup // on their way to mirrors; they outlive their requests
 	copyContext  context.Context

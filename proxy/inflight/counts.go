@@ -1,6 +1,7 @@
 package inflight
 
 import (
+	"iter"
 	"sync"
 	"sync/atomic"
 )
@@ -27,14 +28,17 @@ type entry struct {
 
 // Count is the number of requests of one caller.
 type Count struct {
-	// n has the requests in flight in its lower half and, in Places, those that wait in its upper half; or forgotten.
+	// n has the requests in flight in its lower half and those that wait in its upper half; or forgotten.
 	n atomic.Int64
 
-	// Only in Places, whose lock guards them:
+	// In Places, its lock guards these two. In a gate, mu guards queue.
 	queue    []*waiter // its waiting requests, in their order
 	lastTurn uint64
 
-	_ [24]byte // two callers share no cache line
+	mu       sync.Mutex
+	timedOut atomic.Bool // see Bulkhead.Stalled
+
+	_ [12]byte // two callers share no cache line
 }
 
 // forgotten marks a count that is no longer in the table.
@@ -99,4 +103,25 @@ func (e *entry) find(key uint64) *Count {
 		}
 	}
 	return nil
+}
+
+// entries reads the table without a lock, so the counts are not all of the same instant.
+func (c *Counts) entries() iter.Seq[*entry] {
+	return func(yield func(*entry) bool) {
+		for i := range c.buckets {
+			for e := c.buckets[i].first.Load(); e != nil; e = e.next {
+				if !yield(e) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// total returns the number of requests of all callers.
+func (c *Counts) total() (n int) {
+	for e := range c.entries() {
+		n += int(e.count.has())
+	}
+	return n
 }

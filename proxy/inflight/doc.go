@@ -7,6 +7,7 @@
 //	       ── Leave                           the place goes to the next caller in turn
 //	       ── Scale, EnterReplica             the number of places scales with the replicas of a service
 //	       ── Holders, LargestHolder          who has the places, for operators
+//	Bulkhead ── TryEnter, Enter ──▶ Slot      one of the caller's own places at a service, which has no total
 //
 // Callers are keys that the user of the package has hashed from a tenant or an address. The firewall uses the same
 // queue for its inspections: see [NewTurns].
@@ -20,7 +21,7 @@
 // That alone would make a new caller wait until a request ends, which may be long. So a caller may have at most eight
 // times as many places as are free. One caller alone gets 36 of 40 places, and the next one finds some free.
 //
-// # Invariants
+// # Invariants of the queue
 //
 //  1. There are never more requests at a service than it has places, except after the number was lowered.
 //  2. No request waits while there is a free place that its caller is allowed to take.
@@ -35,6 +36,19 @@
 // to one word of the service and one of the caller. Only a new caller takes the lock of its bucket in the table. While
 // requests wait, leaving takes the lock of the queue, and looks at each waiting caller. It also takes that lock while
 // requests are at a replica that no longer serves.
+//
+// # The bulkhead
+//
+// A [Bulkhead] never makes one caller wait for another. A request passes two gates, each a semaphore with a queue in
+// order of arrival: that of its caller and operation, and then that of its caller. The first is smaller, so the backlog
+// of one operation stays in front of it and leaves places for the others.
+//
+//  1. A caller and each of its operations have at most their number of places, except after that was lowered.
+//  2. No request waits while both its caller and its operation have a free place.
+//  3. Each caller may have MaxWaiting requests that wait. The node's memory budget bounds those of all together.
+//
+// A request that does not wait writes to two words of its caller. Each queue has its own lock. The tables keep only the
+// keys that were in use when their bucket last got a new one, so they do not grow with the callers that there have been.
 //
 // # What it does not do
 //

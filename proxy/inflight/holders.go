@@ -32,7 +32,14 @@ func (h Holder) Name() string {
 
 // Holders returns the n callers with the most places, the largest first.
 func (p *Places) Holders(n int) []Holder {
-	all := slices.SortedFunc(p.holders(), func(a, b Holder) int {
+	if p.Stats().InFlight == 0 {
+		return nil
+	}
+	return largestOf(p.callers.holders(), n)
+}
+
+func largestOf(holders iter.Seq[Holder], n int) []Holder {
+	all := slices.SortedFunc(holders, func(a, b Holder) int {
 		return cmp.Or(cmp.Compare(b.Slots, a.Slots), cmp.Compare(a.Tenant, b.Tenant), a.Address.Compare(b.Address))
 	})
 	return all[:min(n, len(all))]
@@ -53,7 +60,7 @@ func (p *Places) LargestHolder() Holder {
 		return last.holder
 	}
 	var largest Holder
-	for h := range p.holders() {
+	for h := range p.callers.holders() {
 		if h.Slots > largest.Slots {
 			largest = h
 		}
@@ -62,21 +69,16 @@ func (p *Places) LargestHolder() Holder {
 	return largest
 }
 
-// holders reads the table of callers without a lock, so the counts are not all of the same instant.
-func (p *Places) holders() iter.Seq[Holder] {
+// holders returns the callers that have places.
+func (c *Counts) holders() iter.Seq[Holder] {
 	return func(yield func(Holder) bool) {
-		if p.Stats().InFlight == 0 {
-			return
-		}
-		for i := range p.callers.buckets {
-			for e := p.callers.buckets[i].first.Load(); e != nil; e = e.next {
-				h := Holder{Tenant: e.caller.Tenant, Slots: int(e.count.has())}
-				if h.Tenant == "" {
-					h.Address = e.caller.Address
-				}
-				if h.Slots > 0 && !yield(h) {
-					return
-				}
+		for e := range c.entries() {
+			h := Holder{Tenant: e.caller.Tenant, Slots: int(e.count.has())}
+			if h.Tenant == "" {
+				h.Address = e.caller.Address
+			}
+			if h.Slots > 0 && !yield(h) {
+				return
 			}
 		}
 	}

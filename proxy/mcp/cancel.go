@@ -34,6 +34,15 @@ func (x *Exchange) madeItFail(mayBeMisrouted bool) bool {
 	return x.Record.Attempts > 0 && (x.wasCancelled() || x.gotError() || (mayBeMisrouted && x.wasRepeated()))
 }
 
+// EndsOtherCall reports whether the message cancels a call, ends a session, or responds to a request of the server.
+func (x *Exchange) EndsOtherCall() bool {
+	m := &x.message
+	return m.cancels != "" || m.method == endSession || m.method == clientResponse
+}
+
+// CancelsByLeaving returns true: without a session, a client cancels a call by closing its response.
+func (x *Exchange) CancelsByLeaving() bool { return true }
+
 // announce tells all nodes what the request cancels.
 func (x *Exchange) announce(id string) {
 	node, c := x.guard.node, x.callID(id)

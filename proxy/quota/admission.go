@@ -85,7 +85,13 @@ func (a *Admission) ChargeAddress() *reject.Rejection {
 
 // Spent returns the receipt for a rejection if a limit is known to be used up with all its reserves, and else nil. It
 // charges nothing. So a request need not be read or queued to learn that. method is the one that the service gets.
-func (a *Admission) Spent(method string) *Receipt {
+func (a *Admission) Spent(method string) *Receipt { return a.precheck(method, false) }
+
+// PayBursts is Spent for a request that is about to wait. Unless it is rejected, it pays its bursts now, so that they
+// count requests as they arrive, and not as a queue releases them. Charge takes the quotas, and any burst that is left.
+func (a *Admission) PayBursts(method string) *Receipt { return a.precheck(method, true) }
+
+func (a *Admission) precheck(method string, paysBursts bool) *Receipt {
 	req, t := &a.request, &a.transaction
 	if !req.hasQuotas() || a.unlimited {
 		return nil
@@ -97,6 +103,9 @@ func (a *Admission) Spent(method string) *Receipt {
 	t.addHolds(nil)
 	d := t.decide(refuseIfSpent)
 	if d.lines == nil {
+		if paysBursts {
+			t.payBursts()
+		}
 		a.clear()
 		return nil
 	}

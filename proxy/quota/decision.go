@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"slices"
 	"time"
 
 	"sluice/limiter"
@@ -38,6 +39,7 @@ func (t *transaction) ask(op operation) decision {
 	charges := make([]limiter.Charge, len(t.lines), limiter.MaxCharges)
 	for i := range t.lines {
 		charges[i] = t.lines[i].charge
+		charges[i].BurstPaid = slices.Contains(t.request.paidBursts, charges[i].Key)
 	}
 	var d limiter.Decision
 	switch req := t.request; op {
@@ -58,5 +60,15 @@ func (t *transaction) ask(op operation) decision {
 		lines: t.lines, tightest: &t.lines[d.Tightest],
 		admitted: d.Admitted, wouldReject: d.WouldRefuse != 0, zone: d.Zone,
 		limit: d.Limit, remaining: d.Remaining, resetUnixSec: d.ResetUnixSec, retryAfter: d.RetryAfter,
+	}
+}
+
+// payBursts charges the bursts of the lines ahead of their quotas.
+func (t *transaction) payBursts() {
+	req := t.request
+	for i := range t.lines {
+		if ch := t.lines[i].charge; req.limiter.PayBurst(req.now, ch) {
+			req.paidBursts = append(req.paidBursts, ch.Key)
+		}
 	}
 }

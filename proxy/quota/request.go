@@ -24,6 +24,8 @@ type request struct {
 	route      *Route // nil: none is selected yet
 	otherRoute *Route // that of another reading of the request; nil: none
 
+	paidBursts []limiter.Key // see Admission.PayBursts
+
 	terms    Terms
 	endpoint string // in usage; "": the record's operation
 }

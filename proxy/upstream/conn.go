@@ -81,6 +81,7 @@ func newConn(p *pool, nc, sock net.Conn) *conn {
 	c.stepFunc = c.doStep
 	c.batchFunc, c.sendFunc = c.sendInBatch, c.trySend
 	c.watchdog.abort = func() { c.sock.Close() }
+	c.watchdog.interrupt = func() { _ = c.sock.SetDeadline(time.Unix(1, 0)) } // fails only if the socket is closed
 	return c
 }
 

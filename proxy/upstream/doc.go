@@ -32,6 +32,9 @@
 // counter whenever data moves. The registry's ticker ends exchanges whose counter stands still, whose deadline
 // has passed or whose context has ended: at most two ticks late, and never early.
 //
+// When the context of a request with OutlastsClient ends, Do returns as usual, but hands the open connection or stream
+// to an [Abandoned]. By that, the caller learns when the upstream has finished its work.
+//
 // HTTP/2 (h2c, or chosen in TLS by ALPN) uses net/http's client connections behind the same types.
 //
 // # Invariants

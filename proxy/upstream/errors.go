@@ -79,6 +79,9 @@ type Error struct {
 	// cannot be sent again.
 	BodyRead bool
 	Cause    error // may be nil
+
+	// Abandoned is the call if it runs on, or nil. See [Request.OutlastsClient].
+	Abandoned *Abandoned
 }
 
 // MaybeStale reports whether err is an [Error] with that field set.

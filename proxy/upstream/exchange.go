@@ -70,6 +70,7 @@ func (in *Response) doHTTP1(ctx context.Context, out *Request) *Error {
 func (in *Response) try(ctx context.Context, c *conn, out *Request, message *buffer) *Error {
 	in.c = c
 	in.r.Reset(c)
+	size := len(message.filled)
 	err := in.send(ctx, c, out, message)
 	if err == nil {
 		err = in.readHead(out)
@@ -77,6 +78,9 @@ func (in *Response) try(ctx context.Context, c *conn, out *Request, message *buf
 	if err == nil {
 		in.accept(c, out)
 		return nil
+	}
+	if timeout := c.watchdog.endInterruptions(); timeout > 0 && c.wrote == size {
+		return in.abandonConn(out.Method, timeout)
 	}
 
 	slow := in.up != nil && c.watchdog.client.Load()

@@ -58,7 +58,12 @@ type stream struct {
 	exclusive bool        // it needs a connection for itself: see hasLargeHead
 	response  *http.Response
 	sent      chan struct{} // closed when the transport has written the request, or given up; nil without a body
+	closeSent sync.Once
 	hooks     httptrace.ClientTrace
+
+	// Only for a call that outlasts its client.
+	progress atomic.Uint32 // streamUnwritten, streamWritten or streamAbandoned
+	err      error         // of roundTrip
 
 	account memory.Account
 	conn    atomic.Pointer[pinglessConn] // of the current try; nil: none
@@ -88,6 +93,13 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 		s.body = newStreamBody(out, &in.watchdog)
 		s.large = out.isStreamed() && !out.isCall()
 	}
+	client := ctx
+	var interrupted chan struct{}
+	outlasts := out.outlastsClient()
+	if outlasts {
+		ctx = context.Background() // only the watchdog looks at the client
+		interrupted = in.signalInterruption()
+	}
 	ctx, s.cancel = context.WithCancelCause(ctx)
 	in.h2 = s
 	in.watchdog.abort = func() {
@@ -96,7 +108,7 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 			s.body.cut() // the transport does not notice the context's end while it reads the body
 		}
 	}
-	ctx = httptrace.WithClientTrace(ctx, s.trace(in.On1xx))
+	ctx = httptrace.WithClientTrace(ctx, s.trace(in.On1xx, outlasts))
 	r := e.http2Request(ctx, out, s.body)
 	s.exclusive = hasLargeHead(r)
 	e.ensureActive()
@@ -104,12 +116,21 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 	if out.isStreamed() {
 		state = sending
 	}
-	in.watchdog.begin(ctx, out, state)
+	in.watchdog.begin(client, out, state)
 	e.watchdogs.add(&in.watchdog)
-	response, err := e.h2.roundTrip(e, r, s)
+	var response *http.Response
+	var err error
+	if outlasts {
+		response, err = in.roundTripApart(r, interrupted)
+	} else {
+		response, err = e.h2.roundTrip(e, r, s)
+	}
 	s.interim.Lock() // after a cancellation, RoundTrip returns while that goroutine still runs
 	s.over = true
 	s.interim.Unlock()
+	if abandoned, ok := err.(*Error); ok {
+		return abandoned
+	}
 	if err != nil {
 		return in.http2Failed(err)
 	}
@@ -143,7 +164,7 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 }
 
 // trace returns what the transport calls for the stream.
-func (s *stream) trace(on1xx func(int, http.Header)) *httptrace.ClientTrace {
+func (s *stream) trace(on1xx func(int, http.Header), outlasts bool) *httptrace.ClientTrace {
 	t := &s.hooks
 	t.WroteHeaders = s.openWindow
 	t.Got1xxResponse = func(status int, header textproto.MIMEHeader) error {
@@ -156,10 +177,20 @@ func (s *stream) trace(on1xx func(int, http.Header)) *httptrace.ClientTrace {
 	}
 	if s.body != nil {
 		s.sent = make(chan struct{})
-		done := sync.OnceFunc(func() { close(s.sent) })
-		t.WroteRequest = func(httptrace.WroteRequestInfo) { done() }
+	}
+	if s.body != nil || outlasts {
+		t.WroteRequest = s.wroteRequest
 	}
 	return t
+}
+
+func (s *stream) wroteRequest(info httptrace.WroteRequestInfo) {
+	if info.Err == nil {
+		s.progress.CompareAndSwap(streamUnwritten, streamWritten)
+	}
+	if s.sent != nil {
+		s.closeSent.Do(func() { close(s.sent) })
+	}
 }
 
 // useConn prepares the stream for a try on c.
@@ -299,15 +330,20 @@ func (s *stream) read(in *Response, p []byte) (int, error) {
 // wanted. It returns the error of the client's body, if that has failed.
 func (s *stream) close(in *Response) (clientErr error) {
 	in.http2End()
-	s.cancel(errAborted)
-	if s.response != nil {
-		s.response.Body.Close()
-	}
-	s.closeWindow()
+	s.reset()
 	if s.body != nil {
 		clientErr = s.body.stop()
 	}
 	in.h2 = nil
 	in.e.h2.end(s)
 	return clientErr
+}
+
+// reset ends the stream at the upstream, unless it is complete.
+func (s *stream) reset() {
+	s.cancel(errAborted)
+	if s.response != nil {
+		s.response.Body.Close()
+	}
+	s.closeWindow()
 }

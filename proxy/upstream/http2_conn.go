@@ -45,7 +45,8 @@ func (h *http2Client) roundTrip(e *Endpoint, r *http.Request, s *stream) (*http.
 		}
 		err = fmt.Errorf("%w: %w", errUnprocessed, err)
 		refusedAlone := fresh && !c.shared.Load()
-		if refusedAlone || sent == maxConnections {
+		abandoned := s.progress.Swap(streamUnwritten) == streamAbandoned
+		if abandoned || refusedAlone || sent == maxConnections {
 			return nil, err
 		}
 		again := *r

@@ -106,6 +106,10 @@ type Request struct {
 	// Client, if not nil, tells which failures are not held against the endpoint.
 	Client Client
 
+	// OutlastsClient keeps the call open if the context ends between the request's last byte and the response. Do
+	// returns as usual, and the caller must await [Error.Abandoned].
+	OutlastsClient bool
+
 	// Memory is the account for large buffers, windows and copies of the exchange.
 	Memory memory.Account
 

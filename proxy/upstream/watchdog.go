@@ -31,7 +31,8 @@ const patience = time.Second
 // clock and notices when the counter has not changed for too long. Beginning and ending cost one uncontended
 // lock each. (A timer and a context.AfterFunc cost a microsecond and five allocations.)
 type watchdog struct {
-	abort func() // ends whatever the exchange is blocked on; must not block
+	abort     func() // ends whatever the exchange is blocked on; must not block
+	interrupt func() // like abort, but the upstream does not notice; for a call that outlasts its client
 
 	// progressCount changes whenever data moves. state is an exchangeState.
 	progressCount atomic.Uint32
@@ -48,6 +49,9 @@ type watchdog struct {
 	idle     time.Duration
 	cause    Kind // why the exchange was aborted; 0: it was not
 
+	outlasts bool          // the end of ctx interrupts the exchange while it is awaiting
+	timeLeft time.Duration // for the response, when it was interrupted; 0: it was not
+
 	shard uint8 // index + 1 in watchdogs, chosen once; 0: not chosen yet
 
 	// Used only by the ticker: the last value of progressCount, and since when it has been the same.
@@ -61,6 +65,7 @@ func (w *watchdog) begin(ctx context.Context, out *Request, p exchangeState) {
 	w.ctx = ctx
 	w.deadline = out.Deadline
 	w.cause = 0
+	w.outlasts, w.timeLeft = out.outlastsClient(), 0
 	if w.heldUp.Load() {
 		w.heldUp.Store(false)
 	}
@@ -136,6 +141,11 @@ func (w *watchdog) check(now time.Time) {
 	switch {
 	case w.ctx.Err() != nil:
 		w.cause = Canceled
+		if w.outlasts && p == awaiting {
+			w.timeLeft = w.timeForResponse(now, still)
+			w.interrupt()
+			return
+		}
 	case p == awaiting && !w.deadline.IsZero() && !now.Before(w.deadline):
 		w.cause = Timeout
 	case awaitsHeader && w.header > 0 && still >= w.header:
@@ -146,6 +156,27 @@ func (w *watchdog) check(now time.Time) {
 		return
 	}
 	w.abort()
+}
+
+// timeForResponse returns how much longer the response may take, which is more than 0. w.mu is held.
+func (w *watchdog) timeForResponse(now time.Time, waited time.Duration) time.Duration {
+	left := maxAbandonedWait
+	if !w.deadline.IsZero() {
+		left = min(left, w.deadline.Sub(now))
+	}
+	if w.header > 0 {
+		left = min(left, w.header-waited)
+	}
+	return max(left, time.Nanosecond)
+}
+
+// endInterruptions makes the end of the context abort the exchange from now on. If that has interrupted it already, it
+// returns how much longer the response may take, and else 0.
+func (w *watchdog) endInterruptions() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.outlasts = false
+	return w.timeLeft
 }
 
 // watchdogs is a set of the watchdogs of current exchanges. It is in shards, so that two cores seldom contend

@@ -32,6 +32,7 @@ func (c *codec) request(r *telemetry.Record, j *Request) {
 	c.texts(uncut, &j.ServiceReason, &j.UnknownTier, &d.Authorizer, (*string)(&d.Verdict))
 	c.texts(uncut, &j.TierSource, &j.OverruledTier, &j.Client)
 	numbers(c, &r.Attempts, &r.Status, &d.Status, &j.Neighbour.Slots, &j.Neighbour.Capacity)
+	numbers(c, &j.OwnSlots.Held, &j.OwnSlots.Capacity, &j.OwnSlots.ForOperation)
 	numbers(c, &r.Duration, &r.Wait, &r.Overhead, &j.Queued, &d.Took)
 	numbers(c, &r.BytesIn, &r.BytesOut, &r.Remaining, &r.Cost)
 	numbers(c, &r.Decimals, (*uint8)(&r.ProxyMismatch.Kind))

@@ -75,6 +75,12 @@ type Neighbour struct {
 	Slots, Capacity int    // on this node
 }
 
+// OwnSlots describes the slots of a request's own tenant or address on this node, when the request joined their queue.
+type OwnSlots struct {
+	Held, Capacity int
+	ForOperation   int // how many of them one operation may take
+}
+
 // Request is the trace of a request, with what its record does not contain. It and its slices belong to the
 // request.
 type Request struct {
@@ -85,6 +91,7 @@ type Request struct {
 	SentPath      string          // that the service got, without the prefix of its URL; only for spans
 	Queued        time.Duration   // waiting for a slot at the service, before the first try
 	Neighbour     Neighbour       // only for Memory
+	OwnSlots      OwnSlots        // in place of Neighbour, with capacity.per_tenant
 	Stages        []string        // names of all stages in their order; they do not change
 	ServiceReason string          // why the service was chosen, if the route has several; does not change
 	TierSource    string          // operator, token or default; does not change

@@ -84,6 +84,10 @@ func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation
 	if n := j.Neighbour; n.Name != "" {
 		note("in the queue of the service %s, it waited %.0f ms while %s held %d of %d slots",
 			r.Service, millis(j.Queued), n.Name, n.Slots, n.Capacity)
+	} else if own := j.OwnSlots; own.Capacity > 0 {
+		note("at the service %s, it waited %.0f ms behind its caller's own requests, which held %d of the %d slots "+
+			"that each tenant or anonymous address has on this node; one operation may take %d",
+			r.Service, millis(j.Queued), own.Held, own.Capacity, own.ForOperation)
 	} else if j.Queued > 0 {
 		note("it waited %.1f ms for a slot at the service %s, which was busy", millis(j.Queued), r.Service)
 	}

@@ -35,6 +35,8 @@ type CapacitySeen struct {
 	Waiting  int    `json:"waiting"`
 	Refused  uint64 `json:"refused"` // because the service was busy, since the node started or the capacity was added
 
+	PerTenant bool `json:"per_tenant,omitempty"` // requests applies to each tenant or anonymous address; no total does
+
 	Holders []Holder `json:"holders,omitzero"` // the largest, in order; nil: the node's version does not report them
 }
 

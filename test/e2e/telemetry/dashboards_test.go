@@ -40,8 +40,8 @@ auth: {api_keys: {}, issuers: [{issuer: "{{.Issuer}}", audience: ` + issuers.Aud
 tiers: {standard: {requests: 100000, per: 1h}, tiny: {requests: 20, per: 5s}}
 limits: {default_tier: standard, anonymous: {requests: 100000, per: 1h}}
 services:
-  app: {upstreams: ["{{.Upstream}}"]}
-  frail: {upstreams: ["{{.Upstream}}", "http://127.0.0.1:9"], retry: {attempts: 2, budget: 100%, on: [connect, 503]}, health: {path: /works, interval: 500ms, timeout: 200ms}, eject: {errors: 3, for: 1s}}
+  app: {upstreams: ["{{.Upstream}}"], capacity: {per_tenant: 30}}
+  frail: {capacity: 40, upstreams: ["{{.Upstream}}", "http://127.0.0.1:9"], retry: {attempts: 2, budget: 100%, on: [connect, 503]}, health: {path: /works, interval: 500ms, timeout: 200ms}, eject: {errors: 3, for: 1s}}
 routes:
   - {name: works, path: /works, service: app}
   - {name: fails, path: /fails, service: app}

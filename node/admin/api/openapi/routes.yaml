@@ -243,6 +243,7 @@ components:
             properties:
               node: {type: string}
               requests: {type: integer, description: The capacity.}
+              per_tenant: {type: boolean, description: "The capacity applies to each tenant or anonymous address, and there is no total. The other numbers are sums of all callers."}
               under_way: {type: integer, description: Requests that the service works on.}
               waiting: {type: integer, description: Requests that wait for a place.}
               refused: {type: integer, description: "Requests that got 503 because the service was busy, since the node started or the capacity was added."}

@@ -80,7 +80,7 @@ const causes: Record<string, readonly [string, Place]> = {
   maintenance: ["The route was in maintenance mode.", "route"],
   "body-too-large": ["The body exceeds the maximum size for this route.", "route"],
   "upstream-timeout": ["The service did not respond within the timeout.", "route"],
-  "service-busy": ["The service was at capacity.", "service"],
+  "service-busy": ["The service had no free slot for this caller.", "service"],
   "no-upstream": ["No upstream of the service was available.", "service"],
   "connect-failed": ["sluice could not connect to the upstream.", "service"],
   "upstream-reset": ["The upstream closed the connection before it responded.", "service"],

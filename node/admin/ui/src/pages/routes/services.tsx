@@ -58,9 +58,9 @@ export function Services({ only }: { only?: string }) {
                 </div>
                 {s.capacity?.map((c) => (
                   <p key={c.node}>
-                    <Badge state={c.waiting > 0 ? "warn" : "good"}>{exact(c.under_way)} of {exact(c.requests)} slots in use</Badge>
+                    <Slots of={c} />
                     {s.capacity && s.capacity.length > 1 && ` on ${c.node}`}
-                    {c.waiting > 0 && `, ${exact(c.waiting)} queued`}{c.refused > 0 && `, ${exact(c.refused)} rejected`}
+                    {c.waiting > 0 && `, ${exact(c.waiting)} queued${c.per_tenant ? " behind the same tenant's requests" : ""}`}{c.refused > 0 && `, ${exact(c.refused)} rejected`}
                     {c.under_way > 0 && <Holders of={c.holders} />}
                   </p>
                 ))}
@@ -96,6 +96,12 @@ export function Services({ only }: { only?: string }) {
       }} />}
     </section>
   );
+}
+
+/** The slots of one node. A tenant that waits behind itself delays nobody else, so that is no warning. */
+function Slots({ of: c }: { of: Capacity }) {
+  if (c.per_tenant) return <Badge state="good">{exact(c.under_way)} in flight, up to {exact(c.requests)} for each tenant</Badge>;
+  return <Badge state={c.waiting > 0 ? "warn" : "good"}>{exact(c.under_way)} of {exact(c.requests)} slots in use</Badge>;
 }
 
 /** The callers with the most slots on one node. */

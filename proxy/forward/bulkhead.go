@@ -1,0 +1,80 @@
+package forward
+
+import (
+	"errors"
+	"hash/maphash"
+	"time"
+
+	"sluice/proxy/inflight"
+	"sluice/proxy/reject"
+	"sluice/proxy/upstream"
+	"sluice/telemetry"
+	"sluice/telemetry/trace"
+)
+
+// This file has the part of an exchange that applies only with capacity.per_tenant.
+
+// IsPerTenant reports whether each tenant has slots of its own at the service.
+func (s *Service) IsPerTenant() bool { return s.bulkhead != nil }
+
+// slotOwner returns whose slots the request takes. Anybody can visit a tenant's domain, so that alone does not count.
+func (x *Exchange) slotOwner() inflight.Caller {
+	if tenant, _ := x.Caller.Proven(); tenant != "" {
+		return inflight.Caller{Key: x.Caller.Hash(), Tenant: tenant}
+	}
+	return inflight.Caller{Key: x.Caller.AddressHash(), Address: x.Caller.Address}
+}
+
+var operationSeed = maphash.MakeSeed()
+
+// operation identifies the route, with the operation of OpenAPI or MCP if there is one.
+func (x *Exchange) operation() uint64 {
+	return maphash.Comparable(operationSeed, [2]string{x.Record.Route, x.Record.Operation})
+}
+
+// waitForOwnSlot waits behind the caller's own requests.
+func (x *Exchange) waitForOwnSlot() *reject.Rejection {
+	b, who := x.service.bulkhead, x.slotOwner()
+	size := b.Size()
+	x.OwnSlots = trace.OwnSlots{Held: b.Held(who), Capacity: size, ForOperation: inflight.ForOneOperation(size)}
+	timeout := min(x.service.capacity.Wait.Std(), x.ResponseTimeout())
+	var err error
+	x.slot, err = b.Enter(x.Head.HTTP.Context(), who, x.operation(), timeout)
+	switch {
+	case err == nil:
+		return nil
+	case !errors.Is(err, inflight.ErrOwnQueueFull) && !errors.Is(err, inflight.ErrOwnTooLong):
+		return reject.Because(reject.ClientGone, err)
+	}
+	rej := &reject.Rejection{Code: reject.ServiceBusy, Retry: time.Second, Cause: err}
+	if !b.Stalled(who) {
+		rej.Detail = "The service works on as many of your requests as it takes at once; try again when one has ended."
+		x.Record.Outcome = telemetry.OutcomeOwnQueue
+	}
+	return rej
+}
+
+// OutlastClient makes a request that has a slot of its tenant keep it after the client has left, until the service
+// responds. Most services work on, so a client that times out and retries could otherwise start any amount of work.
+func (x *Exchange) OutlastClient() { x.out.OutlastsClient = x.slot.Taken() }
+
+// maxAbandoned bounds the abandoned calls of a node, which have a connection each. Further ones are cancelled.
+const maxAbandoned = 4096
+
+// passSlotTo gives the request's slot to its abandoned call. The request itself ends now, like any whose client has
+// left. Nobody waits for the goroutine, which ends with the call's timeout: an abandoned call must not hold a drain.
+func (x *Exchange) passSlotTo(call *upstream.Abandoned) {
+	node, b, slot := x.node, x.service.bulkhead, x.slot
+	x.slot = inflight.Slot{}
+	if node.abandoned.Add(1) > maxAbandoned {
+		call.Abort()
+	}
+	go func() {
+		timedOut := call.Await()
+		node.abandoned.Add(-1)
+		b.Leave(slot, timedOut)
+	}()
+}
+
+// Abandoned returns the number of calls that keep a slot after their clients have left.
+func (n *Node) Abandoned() int64 { return n.abandoned.Load() }
