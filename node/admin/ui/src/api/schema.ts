@@ -7962,6 +7962,8 @@ export interface components {
                     tenant?: string;
                 }[];
                 node: string;
+                /** @description The capacity applies to each tenant or anonymous address, and there is no total. The other numbers are sums of all callers. */
+                per_tenant?: boolean;
                 /** @description Requests that got 503 because the service was busy, since the node started or the capacity was added. */
                 refused: number;
                 /** @description The capacity. */
