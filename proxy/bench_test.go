@@ -14,7 +14,7 @@ import (
 
 // rawUpstream answers every request of a connection with the same bytes, without allocating, so that a benchmark
 // measures only the gateway.
-func rawUpstream(b *testing.B) *httptest.Server {
+func rawUpstream(b testing.TB) *httptest.Server {
 	b.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -92,7 +92,7 @@ limits: {anonymous: {requests: 2000000000, per: 1h}}
 }
 
 // sendWhile sends a request on one connection again and again, and reads the responses of rawUpstream.
-func sendWhile(b *testing.B, address, request string, more func() bool) {
+func sendWhile(b testing.TB, address, request string, more func() bool) {
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
 		b.Error(err)

@@ -36,6 +36,7 @@ import (
 	"sluice/telemetry/trace"
 	"sluice/telemetry/usage"
 	"sluice/tenant/auth"
+	"sluice/tls/tlsconfig"
 	"sluice/waf/detector"
 	"sluice/waf/event"
 	"sluice/waf/geo"
@@ -121,7 +122,7 @@ func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, liste
 	}
 	access := telemetry.NewAccessLog(stream, "gw-1", 0, nil)
 	keys := auth.NewKeyStore(auth.KeyStoreOptions{})
-	upstreams := upstream.NewRegistry(upstream.Options{Dial: g.network.dialUpstream})
+	upstreams := upstream.NewRegistry(upstream.Options{TLS: tlsconfig.Client, Dial: g.network.dialUpstream})
 	metrics, banned := telemetry.NewMetrics(telemetry.MetricsOptions{}), newBook()
 	securityLog := event.New(&g.events, redact.Default())
 	g.Gateway = New(Deps{

@@ -97,7 +97,7 @@ var suites = []suite{{
 	},
 }, {
 	name: "slots", minutes: 1,
-	about: "Each tenant gets its own slots at a service, in order, and never waits for another tenant.",
+	about: "Each tenant gets its own slots at a service, and never waits for another tenant.",
 	steps: []step{{dir: "proxy/inflight", run: "BulkheadKeepsItsRules"}},
 }, {
 	name: "failovers", minutes: 1,
