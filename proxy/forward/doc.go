@@ -15,7 +15,7 @@
 //  1. A request is sent again only if nothing of it was sent, or if its method is idempotent.
 //  2. No request waits for a mirror.
 //  3. A response that the service does not complete is aborted, or ends with the trailer of a failed gRPC call.
-//  4. With capacity.per_tenant, a request whose client leaves ends at once, like any other. Only its call to the service
+//  4. With capacity.per_tenant, a request whose client leaves ends at once, like any other. Only its upstream call
 //     runs on, and keeps the slot: see bulkhead.go. That call is never retried.
 //
 // Package rewrite builds the request, and package upstream owns connections, balancing and circuit breakers.

@@ -48,7 +48,7 @@
 //  3. Each caller may have MaxWaiting requests that wait. The node's memory budget bounds those of all together.
 //
 // A request that does not wait writes to two words of its caller. Each queue has its own lock. The tables keep only the
-// keys that were in use when their bucket last got a new one, so they do not grow with the callers that there have been.
+// keys that were in use when their bucket last got a new one, so they do not grow with past callers.
 //
 // # What it does not do
 //
