@@ -77,9 +77,7 @@ func (x *exchange) send(ctx context.Context, a *Authorizer, r *Request) (*Result
 		}
 		tried.Add(e)
 		x.prepare(a, r, &sub, !svc.AllTried(&tried))
-		if attempt < svc.Attempts {
-			x.out.RetryShare = svc.RetryBudget
-		}
+		x.out.MayRetry = attempt < svc.Attempts && svc.RetryBudget > 0
 		x.out.NewConn = newConn
 		result, err := x.roundTrip(ctx, e, a)
 		switch {

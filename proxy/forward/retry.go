@@ -54,15 +54,11 @@ func compileRetry(c *conf.Retry) retryRules {
 
 func (r *retryRules) onStatus(status int) bool { return slices.Contains(r.statuses, status) }
 
-// shareAfterReset returns the budget for another try if the connection breaks in this one, or 0 if none would follow.
-func (r *retryRules) shareAfterReset(attempt int) float64 {
-	switch {
-	case attempt >= r.attempts, r.kinds&(1<<upstream.Reset) == 0:
-		return 0
-	case r.unbudgeted:
-		return 1
-	}
-	return r.budget
+// retriesReset reports whether the rules allow another try if the connection breaks in this one.
+func (r *retryRules) retriesReset(attempt int) bool {
+	onReset := r.kinds&(1<<upstream.Reset) != 0
+	hasBudget := r.unbudgeted || r.budget > 0
+	return attempt < r.attempts && onReset && hasBudget
 }
 
 // pause returns how long to wait before try attempt+1: exponential backoff with jitter.

@@ -58,12 +58,6 @@ func (b *Budget) Take(now time.Time, share float64) bool {
 	return true
 }
 
-// hasRoom reports whether Take would allow a retry now.
-func (b *Budget) hasRoom(now time.Time, share float64) bool {
-	all, requests, retries := b.sums(now)
-	return b.covers(all, requests, retries+1, share)
-}
-
 // covers reports whether the requests pay for so many retries, which include the one in question.
 func (b *Budget) covers(all, requests, retries int64, share float64) bool {
 	if retries == 1 {

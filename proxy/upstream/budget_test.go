@@ -83,18 +83,3 @@ func TestBudgetIsSharedByCores(t *testing.T) {
 		t.Errorf("%d retries were allowed, want at most 200", n)
 	}
 }
-
-func TestHasRoomPredictsTake(t *testing.T) {
-	for _, pause := range []time.Duration{time.Millisecond, time.Second, 3 * time.Second, time.Minute} {
-		var b Budget
-		now := time.Unix(1_700_000_000, 0)
-		for i := range 100 {
-			now = now.Add(pause)
-			b.Count(now)
-			predicted := b.hasRoom(now, 0.1)
-			if taken := b.Take(now, 0.1); taken != predicted {
-				t.Fatalf("request %d, one in %v: Take is %t, but hasRoom was %t", i, pause, taken, predicted)
-			}
-		}
-	}
-}

@@ -46,8 +46,9 @@
 //  3. Reading a body returns io.EOF only where its framing ends it. A truncated body is an [Error], so that the
 //     caller can cut off its own response.
 //  4. Do sends a request a second time only when the upstream certainly did not see it: the idle connection was found
-//     closed, it ended without having acknowledged a byte of the request, or the upstream says so by HTTP/2. A request
-//     that cannot be retried gets no idle connection that the upstream may be about to close.
+//     closed, it ended without having acknowledged a byte of the request, or the upstream says so by HTTP/2. Idle
+//     connections are left before common servers close them. After an earlier close, requests that cannot be retried
+//     leave them sooner still.
 //  5. After Do has failed or Close has returned, nothing accesses the Request, its body, its header or its
 //     context. They can be pooled.
 //  6. Only an endpoint's own failures count against it: not a full pool, and nothing that a client causes by

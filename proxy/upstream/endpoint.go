@@ -231,20 +231,12 @@ func (e *Endpoint) acquire(ctx context.Context, out *Request, fresh bool) (*conn
 	return c, nil
 }
 
-// takeIdle returns an idle connection, or nil. A request gets one that the upstream may be about to close only if it
-// can be retried, and the budget has room for that.
+// takeIdle returns an idle connection that is fit for the request, or nil.
 func (e *Endpoint) takeIdle(out *Request) *conn {
-	if c := e.pool.take(forUnrepeatable); c != nil {
-		return c
+	if out.expectsRetry() && !out.isStreamed() {
+		return e.pool.take(forRepeatable)
 	}
-	if !out.expectsRetry() || out.isStreamed() {
-		return nil
-	}
-	owner := e.state.owner.Load()
-	if owner == nil || !owner.Budget().hasRoom(time.Now(), out.RetryShare) {
-		return nil
-	}
-	return e.pool.take(forRepeatable)
+	return e.pool.take(forUnrepeatable)
 }
 
 // ensureActive makes the registry's ticker check e, as long as e has anything to check.

@@ -9,14 +9,12 @@ import (
 )
 
 // Services close connections that were idle for some time, and few announce how long. A request that is sent at
-// that moment is lost, and only an idempotent one can be repeated.
+// that moment is lost. Only an idempotent one can be repeated, and only while the retry budget lasts, which the
+// parallel requests of one page exceed at a quiet service.
 const (
-	// maxIdleRepeatable is how long an idle connection is used for requests that can be repeated. uvicorn, Node
-	// and hypercorn close after 5 s, others later.
-	maxIdleRepeatable = 4 * time.Second
-	// maxIdleUnrepeatable is the same for requests that cannot be repeated. gunicorn closes after 2 s, and some
-	// are set to 1 s.
-	maxIdleUnrepeatable = 750 * time.Millisecond
+	// defaultKeepalive is how long an idle connection is used unless the configuration or the upstream names a time.
+	// uvicorn, Node and hypercorn close after 5 s, gunicorn after 2 s, and some are set to 1 s.
+	defaultKeepalive = 750 * time.Millisecond
 	// suspectFor is for how long requests that cannot be repeated avoid older idle connections, after the
 	// upstream has closed one.
 	suspectFor = 30 * time.Second
@@ -32,9 +30,9 @@ func (c *conn) isUsable(now int64, use idleUse) bool {
 	case set > 0:
 		return idle < set
 	case use == forUnrepeatable:
-		return idle < min(maxIdleUnrepeatable, c.pool.suspectMaxIdle(now))
+		return idle < min(defaultKeepalive, c.pool.suspectMaxIdle(now))
 	}
-	return idle < min(maxIdleRepeatable, c.pool.maxIdleTime)
+	return idle < min(defaultKeepalive, c.pool.maxIdleTime)
 }
 
 // noteClosedIdle records that the upstream closed c while it was idle, or before it responded. Either it keeps
@@ -61,7 +59,7 @@ func (c *conn) noteStillOpen(now int64) {
 // time, less one tick for the coarse clock.
 func (p *pool) suspectMaxIdle(now int64) time.Duration {
 	if now >= p.suspectUntil.Load() {
-		return maxIdleUnrepeatable
+		return defaultKeepalive
 	}
 	return time.Duration(p.lastClosedAfter.Load())/2 - tick
 }

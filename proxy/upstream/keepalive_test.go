@@ -13,25 +13,24 @@ import (
 	"sluice/internal/testkit"
 )
 
-// How long an idle connection is reused depends on what the upstream announces, on the configuration, and on
-// whether the request could be sent again if the upstream closed the connection at that moment.
+// How long an idle connection is reused depends on what the upstream announces and on the configuration. A request
+// that could be retried takes no greater risk than others.
 func TestIdleConnectionsAreLeftBeforeTheUpstreamClosesThem(t *testing.T) {
 	for _, c := range []struct {
 		name        string
 		header      string
 		set         time.Duration
 		both        time.Duration // the longest idle time after which a GET and a POST use the connection
-		get, once   time.Duration // the same for each
 		neverReused bool
 	}{
-		{name: "uvicorn, gunicorn, Go: no announcement", get: maxIdleRepeatable, once: maxIdleUnrepeatable},
+		{name: "uvicorn, gunicorn, Go: no announcement", both: 750 * time.Millisecond},
 		{name: "Node", header: "Connection: keep-alive\r\nKeep-Alive: timeout=5\r\n", both: 4 * time.Second},
 		{name: "Apache", header: "Keep-Alive: timeout=15, max=100\r\nConnection: Keep-Alive\r\n", both: 14 * time.Second},
 		{name: "a short announced time", header: "Keep-Alive: max=9,Timeout=1\r\n", both: time.Second / 2},
 		{name: "a quoted time", header: "Keep-Alive: timeout=\"3\"\r\n", both: 2 * time.Second},
 		{name: "an unrealistic time", header: "Keep-Alive: timeout=99999999999\r\n", both: time.Minute},
 		{name: "an hour", header: "Keep-Alive: timeout=3600\r\n", both: time.Minute},
-		{name: "nonsense", header: "Keep-Alive: timeout=soon\r\n", get: maxIdleRepeatable, once: maxIdleUnrepeatable},
+		{name: "nonsense", header: "Keep-Alive: timeout=soon\r\n", both: 750 * time.Millisecond},
 		{name: "set", set: 20 * time.Second, both: 20 * time.Second},
 		{name: "shorter than configured", header: "Keep-Alive: timeout=5\r\n", set: 20 * time.Second, both: 4 * time.Second},
 		{name: "longer than configured", header: "Keep-Alive: timeout=50\r\n", set: 2 * time.Second, both: 2 * time.Second},
@@ -57,19 +56,16 @@ func TestIdleConnectionsAreLeftBeforeTheUpstreamClosesThem(t *testing.T) {
 				if method == "POST" {
 					out = post(strings.NewReader("x"), 1)
 				}
-				out.RetryShare = map[string]float64{"GET": 0.2, "POST": 0.2, "GET without a budget": 0.0001}[method]
+				out.MayRetry = method != "GET without a retry"
 				fetch(t, e, out)
 				return made.Load() == before
 			}
-			for method, most := range map[string]time.Duration{
-				"GET": c.both + c.get, "POST": c.both + c.once, "GET without a retry": c.both + c.once,
-				"GET without a budget": c.both + c.once,
-			} {
-				if !c.neverReused && !reused(method, most-1) {
-					t.Errorf("%s: after %v a new connection was made", method, most-1)
+			for _, method := range []string{"GET", "POST", "GET without a retry"} {
+				if !c.neverReused && !reused(method, c.both-1) {
+					t.Errorf("%s: after %v a new connection was made", method, c.both-1)
 				}
-				if reused(method, most) {
-					t.Errorf("%s: the connection was used after %v", method, most)
+				if reused(method, c.both) {
+					t.Errorf("%s: the connection was used after %v", method, c.both)
 				}
 			}
 		})
@@ -117,5 +113,29 @@ func TestShortKeepalivesAreLearnt(t *testing.T) {
 	}
 	if !idle(200 * time.Millisecond) {
 		t.Error("it was not noticed that the upstream keeps connections again")
+	}
+}
+
+// A worker that restarts closes connections of any age. Requests that can be retried go on using the others, so that a
+// busy service does not get a new connection for each of them.
+func TestOnlyUnrepeatableRequestsAvoidConnectionsAfterAnEarlyClose(t *testing.T) {
+	r := NewRegistry(Options{}) // not running: the clock stands still
+	e := use(t, r, conf.Service{}, serve(t, echo)).Pick(0, nil)
+	defer e.retire()
+	fetch(t, e, get("/"))
+	c := e.pool.take(forAny)
+	c.noteClosedIdle()
+	e.pool.store(c)
+	for _, want := range []struct {
+		method           string
+		mayRetry, reuses bool
+	}{{"GET", true, true}, {"GET", false, false}, {"POST", true, false}} {
+		reuses := e.takeIdle(&Request{Method: want.method, MayRetry: want.mayRetry}) != nil
+		if reuses {
+			e.pool.store(c)
+		}
+		if reuses != want.reuses {
+			t.Errorf("the connection is reused: %t, want %+v", reuses, want)
+		}
 	}
 }

@@ -97,9 +97,8 @@ type Request struct {
 	PinnedConns *PinnedConns
 	Caller      string
 
-	// RetryShare is the share of the [Budget] within which an idempotent request is tried again if the connection
-	// breaks. With 0, no other try follows.
-	RetryShare float64
+	// MayRetry says that an idempotent request is tried again if the connection breaks and the [Budget] allows it.
+	MayRetry bool
 	// NewConn avoids the idle connections of HTTP/1.1. It is for the try after an [Error] with MaybeStale.
 	NewConn bool
 
@@ -132,7 +131,7 @@ func (r *Request) field(name string) []string { return r.Layout.Values(r.Header,
 func (r *Request) CanResend() bool { return !r.isStreamed() || r.canRewind() }
 
 // expectsRetry reports whether another try may follow if the connection breaks, provided that the body allows it.
-func (r *Request) expectsRetry() bool { return r.RetryShare > 0 && Idempotent(r.Method) }
+func (r *Request) expectsRetry() bool { return r.MayRetry && Idempotent(r.Method) }
 
 func (r *Request) canRewind() bool {
 	body, ok := r.Body.(Rewinder)
