@@ -114,6 +114,14 @@ func TestShortKeepalivesAreLearnt(t *testing.T) {
 	if !idle(200 * time.Millisecond) {
 		t.Error("it was not noticed that the upstream keeps connections again")
 	}
+
+	closing.Store(true)
+	idle(100 * time.Millisecond)
+	closing.Store(false)
+	idle(time.Second)
+	if !idle(60 * time.Millisecond) {
+		t.Error("a connection that was open until it expired did not end the caution")
+	}
 }
 
 // A worker that restarts closes connections of any age. Requests that can be retried go on using the others, so that a

@@ -340,12 +340,14 @@ func (p *pool) evict() {
 		s.mu.Lock()
 		var old []*conn
 		s.idle = slices.DeleteFunc(s.idle, func(c *conn) bool {
-			if c.isUsable(now, forRepeatable) {
-				if c.probe() == nil {
-					c.noteStillOpen(now)
-					return false
-				}
+			open := c.probe() == nil // even an expired connection shows how long the upstream keeps them
+			if open {
+				c.noteStillOpen(now)
+			} else {
 				c.noteClosedIdle()
+			}
+			if open && c.isUsable(now, forRepeatable) {
+				return false
 			}
 			old = append(old, c)
 			return true
