@@ -16,7 +16,7 @@ import (
 
 var named = flag.String("play", "rotated-key+redis-stops,country-filter+guesses,detect-mode+postgres-stops,upgrade,"+
 	"import-at-once+import-above-quota,import-in-detect+quiet-streams,looping-user,"+
-	"removed-user+office+partner+known-guessers,slow-job,slow-uploads",
+	"removed-user+office+partner+known-guessers,slow-jobs,slow-clients",
 	"the rounds of a short run, separated by commas; + joins the disturbances of one round")
 
 func TestMain(m *testing.M) { testkit.Main(m) }
@@ -73,8 +73,9 @@ var disturbances = []disturbance{
 	{name: "import-in-detect", needs: "processes", act: attackBesideImport},
 	{name: "import-above-quota", needs: "processes", act: importAboveQuota},
 	{name: "quiet-streams", needs: "processes", act: openQuietStreams},
-	{name: "slow-job", changes: "queue", needs: "processes", act: overtakeSlowJob},
-	{name: "slow-uploads", changes: "queue", needs: "processes", act: overtakeSlowUploads},
+	{name: "slow-jobs", changes: "queue", needs: "processes", act: runSlowJobs},
+	{name: "slow-clients", changes: "queue", needs: "processes", act: runSlowClients},
+	{name: "pause", changes: "queue", needs: "processes", act: outlastPause},
 
 	{name: "removed-user", act: leavePageOpen},
 	{name: "office", needs: "processes", act: guessInOffice},

@@ -2,101 +2,156 @@ package bystander
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"net/http"
-	"path/filepath"
-	"regexp"
-	"strconv"
-	"sync"
-	"testing"
+	"time"
 
 	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/test/internal/production"
 )
 
-// This file has the disturbances by customers whose requests stay long at the service. They go to the first node,
-// which has only a third of the service's slots.
+// This file has the disturbances by customers whose requests stay long at the service. The jobs of a disturbance run
+// in turn, because several busy tenants together can fill the service.
 
-// startReportingService starts testdata/reporting.py, and returns the edit that makes it the example's service.
-func startReportingService(t *testing.T) production.Edit {
-	example := filepath.Join(testkit.Root(t), "examples", "fastapi")
-	service := testkit.StartASGI(t, "testdata", "reporting:app", "--app-dir", example)
-	return func(e *production.Example) { e.Values["SERVICE_URL"] = service.URL }
+// runSlowJobs plays traffic that needs the service's threads.
+func runSlowJobs(a *actor) {
+	a.runJob("reports", repeated(100, "/items/reports/daily"))
+	a.runJob("reports-at-one-node", reportOnOneConnection)
+	a.runJob("reports-on-three-endpoints", reportOnThreeEndpoints)
+	a.runJob("retried-reports", giveUpAndRetry)
+	a.runJob("exports", repeated(100, "/items/reports/csv"))
+	a.runJob("page", loadPage)
 }
 
-// overtakeSlowJob makes a quick call behind a job of slow ones. It must end before all of these, because with an old
-// anyio, FastAPI gives the first free thread to the latest request even without a fair queue.
-func overtakeSlowJob(a *actor) {
-	const reports = 100
-	job := a.tenant("reports")
-	ofJob := testkit.Header("X-Job", job)
-	client, who := a.Client(a.shared, a.Nodes[0].Address, production.WithHTTP2), a.premium("reporter")
-	client.Get("/items", who).Want(http.StatusOK) // opens the connection
-	var senders sync.WaitGroup
-	defer senders.Wait()
-	for range reports {
-		senders.Go(func() { a.wantServed(client.Try(http.MethodGet, "/items/reports/slow", who, ofJob)) })
-	}
-	a.awaitArrival(job, reports)
-	var ended int
-	reader := a.atFirstNode(a.address(customers))
-	reader.Get("/items/reports/quick", a.premium("reader"), ofJob).Want(http.StatusOK).JSON(&ended)
-	if ended > 0 {
-		a.t.Errorf("a quick call ends after %d of %d slow ones", ended, reports)
-	}
+// runSlowClients plays traffic that lasts long while the service is idle.
+func runSlowClients(a *actor) {
+	a.runJob("polls", repeated(30, "/items/reports/poll"))
+	a.runJob("polls-of-many-tenants", pollAsManyTenants)
+	a.runJob("chats", repeated(45, "/items/reports/chat"))
+	a.runJob("readers", readSlowly)
+	a.runJob("uploads", uploadSlowly)
 }
 
-// overtakeSlowUploads makes a call while two tenants have more unfinished uploads than the node has slots.
-// It takes two, because one tenant never gets the last slot.
-func overtakeSlowUploads(a *actor) {
-	const uploads, bytesBeforePause = 20, 2 << 20 // more than the firewall reads ahead
-	job := a.tenant("uploads")
-	uploaders := []testkit.Option{a.premium("filmer"), a.premium("archiver")}
-	var senders sync.WaitGroup
-	defer senders.Wait()
-	for i := range uploads {
-		pause, finish := io.Pipe()
-		defer finish.Close()
-		body := production.Streamed(io.MultiReader(bytes.NewReader(make([]byte, bytesBeforePause)), pause), -1)
-		client := a.atFirstNode(a.shared)
-		senders.Go(func() {
-			a.wantServed(client.Try(http.MethodPost, "/upload", uploaders[i%2], body, testkit.Header("X-Job", job)))
-		})
-	}
-	a.awaitArrival(job, uploads)
-	a.atFirstNode(a.address(customers)).Get("/items", a.premium("viewer")).Want(http.StatusOK)
-}
-
-var queuedRequests = regexp.MustCompile(`(?m)^sluice_capacity_waiting\{service="items"\} (\d+)$`)
-
-// awaitArrival waits until the requests of a job are at the service or in the first node's queue.
-func (a *actor) awaitArrival(job string, requests int) {
-	service := testkit.NewClient(a.t, a.Values["SERVICE_URL"])
-	a.await(func() error {
-		var arrived int
-		service.Get("/arrived/" + job).Want(http.StatusOK).JSON(&arrived)
-		metrics, err := a.ask(a.Nodes[0], "/metrics")
-		if err != nil {
-			return err
+// outlastPause sends below the standard tier's rate while the service holds the requests. Together they are twice the
+// tier's burst, and none may get 429 when they all go on.
+func outlastPause(a *actor) {
+	a.runJob("paused", func(j *job) {
+		j.owner = j.actor.As(j.name)
+		for range 5 {
+			j.get(45, "/items/reports/poll", j.owner)
+			j.awaitArrival()
+			time.Sleep(time.Second) // the rate is 50 a second
 		}
-		if queued := queuedRequests.FindSubmatch(metrics); queued != nil {
-			arrived += must.Get(strconv.Atoi(string(queued[1])))
-		}
-		if arrived < requests {
-			return fmt.Errorf("only %d of %d requests of %s have arrived", arrived, requests, job)
-		}
-		return nil
+		j.wantNobodyDelayed()
 	})
 }
 
-// wantServed checks that a customer within its quota has not lost a slow request.
-func (a *actor) wantServed(response *testkit.Response, err error) {
-	a.t.Helper()
-	if err != nil {
-		a.t.Errorf("a slow request gets no response: %v", err)
-	} else if response.Status != http.StatusOK {
-		a.t.Errorf("a slow request gets %d: %s", response.Status, response.Body)
+func repeated(count int, path string) func(*job) {
+	return func(j *job) {
+		j.get(count, path, j.owner)
+		j.wantNobodyDelayed()
 	}
+}
+
+func reportOnOneConnection(j *job) {
+	a := j.actor
+	client := a.Client(a.shared, a.Nodes[0].Address, production.WithHTTP2)
+	client.Get("/items", j.owner).Want(http.StatusOK) // opens the connection
+	j.nodes = []*testkit.Client{client}
+	j.get(100, "/items/reports/daily", j.owner)
+	j.wantNobodyDelayed()
+}
+
+func reportOnThreeEndpoints(j *job) {
+	for _, period := range []string{"daily", "weekly", "yearly"} {
+		j.get(33, "/items/reports/"+period, j.owner)
+	}
+	j.wantNoOtherTenantDelayed()
+}
+
+// giveUpAndRetry abandons its calls several times. Their handlers keep their threads.
+func giveUpAndRetry(j *job) {
+	const workers = 30
+	a := j.actor
+	for range 3 {
+		ctx, giveUp := context.WithCancel(a.t.Context())
+		for range workers {
+			j.start(func(c *testkit.Client) {
+				_, _ = c.Try(http.MethodGet, "/items/reports/daily", j.owner, j.mark, until(ctx))
+			})
+		}
+		j.awaitArrival()
+		giveUp()
+		a.await(func() error {
+			if queued := a.queued(); queued > 0 {
+				return fmt.Errorf("%d requests wait although their clients have left", queued)
+			}
+			return nil
+		})
+		j.pending = j.arrived()
+	}
+	j.get(workers, "/items/reports/daily", j.owner)
+	j.wantNobodyDelayed()
+}
+
+// loadPage makes more calls at once than a tenant of the standard tier has slots at a node. None may be rejected.
+func loadPage(j *job) {
+	j.owner = j.actor.As(j.name)
+	j.nodes = j.nodes[:1]
+	j.get(25, "/items/reports/daily", j.owner)
+	j.wantNobodyDelayed()
+}
+
+func pollAsManyTenants(j *job) {
+	for i := range 14 {
+		j.owner = j.actor.premium(fmt.Sprint("poller", i))
+		j.get(3, "/items/reports/poll", j.owner)
+	}
+	j.wantNobodyDelayed()
+}
+
+// readSlowly lets two anonymous visitors begin downloads, which stop at the end of a small HTTP/2 window.
+func readSlowly(j *job) {
+	a := j.actor
+	smallWindow := func(t *http.Transport) {
+		production.WithHTTP2(t)
+		t.HTTP2 = &http.HTTP2Config{MaxReceiveBufferPerStream: 16 << 10}
+	}
+	j.nodes = nil
+	for range 2 {
+		visitor := a.address(customers)
+		for _, n := range a.Nodes {
+			j.nodes = append(j.nodes, a.Client(visitor, n.Address, smallWindow))
+		}
+	}
+	ctx, leave := context.WithCancel(a.t.Context())
+	defer leave()
+	for range 42 {
+		r := must.Get(http.NewRequestWithContext(ctx, http.MethodGet, "https://"+production.Host+"/public/terms.pdf", nil))
+		j.mark(r)
+		j.start(func(c *testkit.Client) {
+			response, err := c.HTTP.Do(r)
+			if err != nil {
+				return // awaitArrival notices a request that is lost
+			}
+			defer response.Body.Close()
+			a.wantOnly(statuses{response.StatusCode: 1}, http.StatusOK)
+			<-ctx.Done()
+		})
+	}
+	j.wantNoOtherTenantDelayed()
+}
+
+func uploadSlowly(j *job) {
+	beforePause := make([]byte, 2<<20) // more than the firewall reads ahead
+	for range 30 {
+		pause, finish := io.Pipe()
+		defer finish.Close()
+		body := production.Streamed(io.MultiReader(bytes.NewReader(beforePause), pause), -1)
+		j.start(func(c *testkit.Client) { j.actor.wantServed(c.Try(http.MethodPost, "/upload", j.owner, body, j.mark)) })
+	}
+	j.wantNobodyDelayed()
 }
