@@ -159,6 +159,9 @@ func (req *request) waitedForOthers() time.Duration {
 // AccessRecord implements [firewall.Exchange].
 func (req *request) AccessRecord() *telemetry.Record { return &req.record }
 
+// Challenges implements [ban.Events].
+func (req *request) Challenges() []string { return req.response.Header()["Www-Authenticate"] }
+
 // SecurityEvent describes the request for the security log. Early events have no route yet.
 func (req *request) SecurityEvent(kind, action string, status int) event.Event {
 	rec := &req.record

@@ -13,9 +13,11 @@ import (
 	"sluice/waf/event"
 )
 
-// Events describes a request for the security log. The request's own goroutine calls it.
+// Events describes a request for the security log and the detector. The request's own goroutine calls it.
 type Events interface {
 	SecurityEvent(kind, action string, status int) event.Event
+	// Challenges returns the lines of WWW-Authenticate of a response with 401.
+	Challenges() []string
 }
 
 // Check applies the bans to one request.

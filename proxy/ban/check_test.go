@@ -20,6 +20,8 @@ import (
 
 type noEvents struct{}
 
+func (noEvents) Challenges() []string { return nil }
+
 func (noEvents) SecurityEvent(string, string, int) event.Event { return event.Event{} }
 
 // rulesOf compiles the section waf for two routes. The second denies 192.0.2.9.

@@ -58,9 +58,13 @@ func (c *Check) Observation(trust *inbound.Trust, authorizer Authorizer) detecto
 	if o.Signals&detector.AuthFailure != 0 {
 		o.Agent = rec.UserAgent
 		o.Credential = c.failedCredential()
-		if c.isRejectedRead() {
+		switch {
+		case !c.isRejectedRead():
+		case who.IsVerified():
 			o.Guess = c.guessOfHead()
 			o.ByService = true
+		case c.wasAskedForPassword():
+			o.Guess = c.guessOfHead()
 		}
 	}
 	return o

@@ -15,7 +15,7 @@ import (
 )
 
 // A customer's job may repeat a request that the service or the firewall rejects. This file identifies such requests,
-// so that the detector can tell repeats from new guesses. It hashes only rejected requests of verified callers.
+// so that the detector can tell repeats from new guesses. It hashes only rejected requests.
 
 // ignoredFields are the headers for request ids, tracing and forwarding, in which repeats may differ. The other
 // X-Forwarded headers are compared, because some of them carry credentials.
@@ -47,8 +47,8 @@ func isIgnoredPart(part string) bool {
 	return strings.HasPrefix(variable, "REQUEST_HEADERS") && ignoredFields.Has(name)
 }
 
-// isRejectedRead reports whether a service has responded with 401 to a verified caller's GET or HEAD, which had no
-// body and was not for a login.
+// isRejectedRead reports whether a service has responded with 401 to a GET or HEAD, which had no body and was not
+// for a login.
 func (c *Check) isRejectedRead() bool {
 	rec := c.record
 	switch {
@@ -56,7 +56,7 @@ func (c *Check) isRejectedRead() bool {
 		return false
 	case rec.Method != http.MethodGet && rec.Method != http.MethodHead:
 		return false
-	case body.Exists(c.head.HTTP) || !c.caller.IsVerified():
+	case body.Exists(c.head.HTTP):
 		return false
 	}
 	return !c.isLoginForAnyMethod(c.head.Path) && !slices.ContainsFunc(c.otherPaths, c.isLoginForAnyMethod)
@@ -67,14 +67,14 @@ func (c *Check) isLoginForAnyMethod(path string) bool {
 	return c.isLogin(path) || c.rules.detector.IsLogin(http.MethodPost, path)
 }
 
-// guessOfHead identifies the head of a verified caller's request. The caller's name stands for its credential, which
+// guessOfHead identifies the head of a request. A verified caller's name stands for its credential, which
 // may be renewed. So a verified bearer token is left out; authentication has removed keys and session cookies.
 func (c *Check) guessOfHead() detector.Guess {
 	r := c.head.HTTP
 	who := c.caller
-	texts := []string{
-		who.Tenant, who.Identity.GlobalSubject(), who.KeyID(),
-		r.Method, c.head.Origin.Scheme, c.head.Origin.Host, r.Host, r.RequestURI,
+	texts := []string{r.Method, c.head.Origin.Scheme, c.head.Origin.Host, r.Host, r.RequestURI}
+	if who.IsVerified() {
+		texts = append(texts, who.Tenant, who.Identity.GlobalSubject(), who.KeyID())
 	}
 	token, _, _ := auth.BearerToken(r.Header) // with an error there is no token
 	tokenIsVerified := token != "" && token == who.Credential.Text
