@@ -168,6 +168,10 @@ var suites = []suite{{
 		{dir: "test/external/sqlmap"},
 	},
 }, {
+	name: "apps", needs: []string{prebuilt, "env-gitea", "env-mlflow", "env-prefect"},
+	about: "Gitea, MLflow and Prefect work behind the file of sluice init, and behind the production example.",
+	steps: []step{{dir: "test/external/apps"}},
+}, {
 	name: "k6", needs: []string{prebuilt, "bin/k6"},
 	about: "The k6 scripts tell good gateways from bad ones.",
 	steps: []step{{dir: "test/external/k6"}},
