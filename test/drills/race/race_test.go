@@ -4,6 +4,7 @@ import (
 	"debug/buildinfo"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -24,29 +25,46 @@ func TestAClusterHasNoDataRace(t *testing.T) {
 	e := production.Start(t)
 	e.Command(e.Nodes[0], "tier", "set", "enterprise", "--requests", "1000000", "--reason", "race")
 	traffic := startTraffic(t, e)
-	traffic.awaitAll("the start")
+	after := func(step string) {
+		traffic.awaitAll(step)
+		wantNoPanic(t, e, step)
+	}
+	after("the start")
 
 	changePolicies(e)
 	e.ReloadWithService("first")
-	traffic.awaitAll("the reload")
+	after("the reload")
 
 	for _, n := range e.Nodes {
 		e.Command(n, "reload", "--upgrade")
 	}
-	traffic.awaitAll("the upgrades")
+	after("the upgrades")
 	for _, n := range e.Nodes {
 		if code := n.Process.Wait(testkit.Timeout); code != 0 {
 			t.Errorf("the old process of %s has exited with %d", n.Name, code)
 		}
 	}
 	e.ReloadWithService("second")
-	traffic.awaitAll("the reload of the new processes")
+	after("the reload of the new processes")
 
 	var stopping sync.WaitGroup
 	for _, n := range e.Nodes {
 		stopping.Go(n.Process.Stop)
 	}
 	stopping.Wait()
+	wantNoPanic(t, e, "the stop")
+}
+
+// panicLine matches a crash, and the log line of a panic from which a node has recovered.
+var panicLine = regexp.MustCompile(`.*(\bpanic\b|fatal error:).*`)
+
+// wantNoPanic reads the end of each node's output, which its successor shares.
+func wantNoPanic(t *testing.T, e *production.Example, step string) {
+	for _, n := range e.Nodes {
+		if line := panicLine.FindString(n.Process.Output()); line != "" {
+			t.Fatalf("after %s, %s has logged: %s", step, n.Name, line)
+		}
+	}
 }
 
 // useDetector makes the test run the binary with the race detector, and fail with each report when all processes have

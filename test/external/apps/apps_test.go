@@ -70,6 +70,9 @@ func (a *application) test(t *testing.T) {
 		g.Stop()
 		requests := g.wantAllForwarded(t)
 		g.wantNoSecrets(t, append(issued, key))
+		if a.document != "" {
+			g.wantMostValidated(t, requests)
+		}
 		a.wantInManual(t, requests)
 	})
 }

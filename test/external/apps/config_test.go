@@ -118,8 +118,6 @@ func fromProduction(t *testing.T, a *application) mapping {
 	set(service, "health.path", a.health)
 	if a.document == "" {
 		delete(service, "openapi")
-	} else {
-		set(service, "openapi.url", serviceURL+a.document)
 	}
 	return config
 }

@@ -54,6 +54,15 @@ func (g *gateway) wantAllForwarded(t *testing.T) (requests int) {
 	return requests
 }
 
+// wantMostValidated checks that the OpenAPI document describes the requests. Otherwise, they prove nothing about
+// validation.
+func (g *gateway) wantMostValidated(t *testing.T, requests int) {
+	matched := strings.Count(read(t, g.dir, "access.log"), `"operation":`)
+	if matched < requests/2 {
+		t.Errorf("the OpenAPI document matches only %d of %d requests", matched, requests)
+	}
+}
+
 // wantNoBanAndNoPage is rule 2. A play is shorter than an alert takes to fire, so a pending error_rate counts as a
 // page. Other pending pages must end without firing.
 func (g *gateway) wantNoBanAndNoPage(t *testing.T) {
