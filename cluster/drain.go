@@ -17,6 +17,10 @@ import (
 // The library queues the messages of packets for one goroutine, and has no call that tells whether this queue is empty.
 // It handles the newest message first, so a marker that follows all packets proves nothing by arriving. But a queue
 // with a depth of 1 admits the marker only when it is empty. If that marker arrives, all packets have been handled.
+//
+// This relies on more than the library promises. It asks that its configuration stay unchanged, and only its log tells
+// of a full queue. The depth changes only in a node that is about to close, while the library reads no packet.
+// TestAHandoverWaitsForEachPacketThatWasRead guards both in an update of the library.
 
 const (
 	// packetsTimeout ends the wait for the library's queue. No flood prolongs that wait, because the queue is bounded
