@@ -28,14 +28,14 @@ const (
 
 // suites are in the order of the nightly run. Those with bounds on time come first, before any has left work behind.
 var suites = []suite{{
-	name: "timed", minutes: 2, needs: []string{prebuilt, olderReleases},
+	name: "timed", minutes: 1, needs: []string{prebuilt, olderReleases},
 	about: "The bounds on time of test/timed, with five upgrades under load for each minute.",
 	steps: []step{
 		{dir: "test/timed/limits"}, {dir: "test/timed/upgrade"}, {dir: "test/timed/node"}, {dir: "test/timed/cluster"},
 		{dir: "test/timed/proxy"},
 	},
 }, {
-	name: "drills", minutes: 6, needs: []string{prebuilt, olderReleases},
+	name: "drills", minutes: 4, needs: []string{prebuilt, olderReleases},
 	about: "Faults in clusters of real processes. MINUTES=40 plays all. It needs root.",
 	steps: []step{{dir: "test/drills"}, {dir: "loadtest/limits", run: "SeededBugs"}},
 }, {
@@ -47,7 +47,7 @@ var suites = []suite{{
 	about: "The production example's nodes level off under load, reloads and changes.",
 	steps: []step{{dir: "test/generated/soak"}},
 }, {
-	name: "crowd", minutes: 3, needs: []string{prebuilt, olderReleases},
+	name: "crowd", minutes: 1, needs: []string{prebuilt, olderReleases},
 	about: "A flooded node of 512 MiB serves a quiet tenant, and recovers. It needs ulimit -n 20000.",
 	steps: []step{{dir: "test/generated/crowd"}},
 }, {
@@ -55,23 +55,23 @@ var suites = []suite{{
 	about: "The race detector finds nothing in the production example, with reloads and upgrades under traffic.",
 	steps: []step{{dir: "test/drills/race"}},
 }, {
-	name: "access", minutes: 3, needs: []string{prebuilt},
+	name: "access", minutes: 2, needs: []string{prebuilt},
 	about: "No caller reaches a route that is closed to it, even during a change.",
 	steps: []step{{dir: "test/generated/access"}},
 }, {
-	name: "handlers", minutes: 3, needs: []string{prebuilt, "env-frameworks"},
+	name: "handlers", minutes: 2, needs: []string{prebuilt, "env-frameworks"},
 	about: "No spelling of a request runs a handler of FastAPI, Django or Flask past the rules of its route.",
 	steps: []step{{dir: "test/generated/handlers"}},
 }, {
-	name: "shadow", minutes: 2, needs: []string{prebuilt},
+	name: "shadow", minutes: 1, needs: []string{prebuilt},
 	about: "No customer notices a shadow limit, and it reports what it would reject.",
 	steps: []step{{dir: "test/generated/shadow"}},
 }, {
-	name: "differ", minutes: 3, needs: []string{prebuilt},
+	name: "differ", minutes: 1, needs: []string{prebuilt},
 	about: "sluice forwards and balances requests as nginx or HAProxy does.",
 	steps: []step{{dir: "test/generated/differ"}},
 }, {
-	name: "released", minutes: 3, needs: []string{prebuilt, olderReleases},
+	name: "released", minutes: 1, needs: []string{prebuilt, olderReleases},
 	about: "Scripts, data and nodes of each release work with this version.",
 	steps: []step{
 		{dir: "test/generated/released"},
@@ -81,15 +81,15 @@ var suites = []suite{{
 		{dir: "test/e2e/telemetry", run: "AChangeIsInOneSecurityLog"},
 	},
 }, {
-	name: "sim", minutes: 3,
+	name: "sim", minutes: 2,
 	about: "Quotas hold through changes and faults of a simulated cluster.",
 	steps: []step{{dir: "loadtest/sim", skip: "ManyProcesses"}},
 }, {
-	name: "lives", minutes: 4, needs: []string{prebuilt, olderReleases},
+	name: "lives", minutes: 3, needs: []string{prebuilt, olderReleases},
 	about: "They also hold with real processes, and through upgrades from releases and back.",
 	steps: []step{{dir: "loadtest/limits/life"}},
 }, {
-	name: "ledger", minutes: 3, needs: []string{prebuilt},
+	name: "ledger", minutes: 1, needs: []string{prebuilt},
 	about: "Each served request is reported and billed exactly once.",
 	steps: []step{
 		{dir: "tenant/consumption", run: "Ledger"},
@@ -104,7 +104,7 @@ var suites = []suite{{
 	about: "Every node enforces the right policies after PostgreSQL has lost writes.",
 	steps: []step{{dir: "tenant/store", run: "Failovers"}},
 }, {
-	name: "changes", minutes: 2, needs: []string{prebuilt},
+	name: "changes", minutes: 1, needs: []string{prebuilt},
 	about: "Generated files, commands and Kubernetes objects meet no bug, and each step of an upgrade may fail.",
 	steps: []step{
 		{dir: "node", run: "MeetNoBug|AFailedUpgrade"},
@@ -116,7 +116,7 @@ var suites = []suite{{
 	about: "The firewall finds what its engine finds, passes installed texts, and keeps its budget of CPU time.",
 	steps: []step{{dir: "waf/crs", run: "HeldBackCorpus|OperatorsOwnRules|InstalledTexts|PaddingHides|Worst$"}},
 }, {
-	name: "fuzz", minutes: 4,
+	name: "fuzz", minutes: 3,
 	about: "Fuzz targets in the order of the seed, each for 20 s or more. MINUTES=40 reaches all.",
 }, {
 	name: "shuffle", needs: []string{"tested"},
