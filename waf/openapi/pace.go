@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http/httptrace"
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -14,8 +15,11 @@ const (
 	// A service has twice as long to begin its response as it took the last time, within these bounds. It goes on
 	// building a document when the gateway gives up, so to ask again costs it more than to wait.
 	minBuildTimeout, maxBuildTimeout = 30 * time.Second, 4 * time.Minute
+	// A request that hangs delays the next one, so it ends after hangTimeout, unless the document may need longer: it
+	// has always been slow, or has never arrived in maxHangs timeouts.
+	hangTimeout, maxHangs = time.Minute, 10
 
-	// The pause between two fetches is pauseFactor times their duration, up to maxPause.
+	// The pause between two fetches is pauseFactor times the fastest recent one, up to maxPause.
 	pauseFactor, maxPause = 20, 5 * time.Minute
 	// retryAfter is the pause after a failed fetch while there is no document yet, or one of its roots is uncertain.
 	// Failures that are slow extend it up to maxRetryAfter.
@@ -29,6 +33,26 @@ type pace struct {
 	last, previous time.Duration // how long the service had the last two requests; 0: it was not reached
 	failed         bool          // the last fetch has failed
 	timedOut       bool          // it has failed by a timeout
+
+	successes, timeouts int
+	recent              [100]time.Duration // a ring with the durations of successful fetches, which outlasts an incident
+}
+
+// fastest returns the duration of the fastest recent successful fetch, or 0 if there is none.
+func (p *pace) fastest() time.Duration {
+	if p.successes == 0 {
+		return 0
+	}
+	return slices.Min(p.recent[:min(p.successes, len(p.recent))])
+}
+
+// buildTimeout returns how long the service has to begin its next response.
+func (p *pace) buildTimeout() time.Duration {
+	timeout := min(max(2*p.last, minBuildTimeout), maxBuildTimeout)
+	if p.successes == 0 && p.timeouts >= maxHangs {
+		return timeout
+	}
+	return min(timeout, max(hangTimeout, 2*p.fastest()))
 }
 
 // measure runs a fetch under the timeouts, and records its duration and outcome.
@@ -37,7 +61,7 @@ func (p *pace) measure(ctx context.Context, fetch func(context.Context) error) e
 	defer cancel(nil)
 	timeout := time.AfterFunc(transferTimeout, func() { cancel(errTimeout) })
 	defer timeout.Stop()
-	buildTimeout := min(max(2*p.last, minBuildTimeout), maxBuildTimeout)
+	buildTimeout := p.buildTimeout()
 	var connected atomic.Pointer[time.Time]
 	err := fetch(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn: func(httptrace.GotConnInfo) {
@@ -53,12 +77,18 @@ func (p *pace) measure(ctx context.Context, fetch func(context.Context) error) e
 	}
 	p.failed = err != nil && !errors.Is(err, errUnchanged)
 	p.timedOut = p.failed && ctx.Err() != nil
+	switch {
+	case !p.failed:
+		p.recent[p.successes%len(p.recent)] = p.last
+		p.successes++
+	case p.timedOut && p.last > 0:
+		p.timeouts++
+	}
 	return err
 }
 
 // pause returns the time until the next fetch. It is urgent if routes may be unguarded until a fetch succeeds.
 func (p *pace) pause(interval time.Duration, urgent bool) time.Duration {
-	usual := min(p.last, p.previous) // one slow response, as during a deployment, must not delay the new document
 	if urgent {
 		interval = min(interval, retryAfter)
 	}
@@ -67,7 +97,13 @@ func (p *pace) pause(interval time.Duration, urgent bool) time.Duration {
 		// The growing timeout is the backoff. A service that listens while it starts finds a request waiting.
 		return interval
 	case urgent && p.failed:
-		return max(interval, min(2*usual, maxRetryAfter))
+		return max(interval, min(2*p.last, 2*p.previous, maxRetryAfter))
+	case p.timedOut && p.last > minBuildTimeout:
+		extraWait := p.last - minBuildTimeout // it counts as part of the pause
+		interval = max(interval-extraWait, min(interval, retryAfter))
 	}
-	return max(interval, min(pauseFactor*usual, maxPause))
+	if p.successes < 2 { // many services build their document only for the first request
+		return interval
+	}
+	return max(interval, min(pauseFactor*p.fastest(), maxPause))
 }

@@ -37,9 +37,17 @@ func TestFetchesFollowTheSpeedOfTheService(t *testing.T) {
 		{name: "slow", takes: []time.Duration{3, 3, 3}, wantBegins: []time.Duration{0, 33, 96}},
 		{name: "very slow", hasNoCopy: true, takes: []time.Duration{20, 20, 20}, wantBegins: []time.Duration{0, 50, 370}},
 		{name: "slow once", takes: []time.Duration{0, never, 0, 0}, wantBegins: []time.Duration{0, 30, 90, 120}},
-		{name: "hangs", takes: []time.Duration{never, never, never}, wantBegins: []time.Duration{0, 60, 420}},
+		{name: "hangs", takes: []time.Duration{never, never, never}, wantBegins: []time.Duration{0, 60, 122}},
+		{name: "slow for a while",
+			takes: []time.Duration{0, 8, 8, 8, 0}, wantBegins: []time.Duration{0, 30, 68, 106, 144}},
+		{name: "hangs for a while",
+			takes: []time.Duration{0, never, never, never, 0}, wantBegins: []time.Duration{0, 30, 90, 152, 214}},
+		{name: "slow, then hangs",
+			takes: []time.Duration{9, 9, never, never, 9}, wantBegins: []time.Duration{0, 39, 228, 438, 678}},
+		{name: "needs over a minute", hasNoCopy: true, takes: slices.Repeat([]time.Duration{70}, 13),
+			wantBegins: []time.Duration{0, 32, 94, 156, 218, 280, 342, 404, 466, 528, 590, 690, 1060}},
 		{name: "hangs from the start", hasNoCopy: true,
-			takes: slices.Repeat([]time.Duration{never}, 6), wantBegins: []time.Duration{0, 32, 94, 216, 458, 700}},
+			takes: slices.Repeat([]time.Duration{never}, 6), wantBegins: []time.Duration{0, 32, 94, 156, 218, 280}},
 		{name: "down", hasNoCopy: true, unreachable: true, result: io.EOF,
 			takes: []time.Duration{0, never, never, 3, 0}, wantBegins: []time.Duration{0, 2, 14, 26, 31}},
 		{name: "fails slowly", hasNoCopy: true, result: io.EOF,
@@ -67,6 +75,27 @@ func TestFetchesFollowTheSpeedOfTheService(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestADocumentThatStaysSlowIsPacedInTheEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var p pace
+		for i := range 101 {
+			if got := p.pause(time.Second, false); got != time.Second {
+				t.Fatalf("the pause after %d fetches is %v, want the interval", i, got)
+			}
+			_ = p.measure(t.Context(), func(ctx context.Context) error { // it never fails
+				httptrace.ContextClientTrace(ctx).GotConn(httptrace.GotConnInfo{})
+				if i > 0 {
+					time.Sleep(3 * time.Second)
+				}
+				return nil
+			})
+		}
+		if got := p.pause(time.Second, false); got != time.Minute {
+			t.Errorf("the last pause is %v, want a minute", got)
+		}
+	})
 }
 
 func TestAHangingServiceGetsOneRequestAndDelaysNoOther(t *testing.T) {
