@@ -81,7 +81,7 @@ func (g *Gateway) finish(req *request) {
 	req.settle()
 	// The server has taken back the response header of a tunnel.
 	if req.response.Relayed && req.tunnel == nil && req.protocol.InOpenAPI() {
-		req.service().openAPI.Observe(rec.Path, req.operation != nil, rec.Status, req.response.Header())
+		req.service().openAPI.Observe(req.head.HTTP, rec.Path, req.operation != nil, rec.Status, req.response.Header())
 	}
 	if rec.KeyID == "" { // only for the log, by which its tenant can look the request up
 		rec.KeyID = who.ExpiredKeyID()

@@ -35,6 +35,7 @@ func TestADocumentThatMatchesNoRequestIsAProblem(t *testing.T) {
 	}
 	g.deps.OpenAPI = openapi.NewLibrary("", nil)
 	g.apply(strings.Replace(g.text, "app: {", "app: {openapi: {file: "+file+", undocumented: pass}, ", 1))
+	g.send(http.MethodGet, "/items/2", "", "") // one path may be a health check
 	for id := range 20 {
 		g.send(http.MethodGet, "/api/items/"+strconv.Itoa(id), "", "")
 	}

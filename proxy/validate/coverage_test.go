@@ -2,17 +2,21 @@ package validate
 
 import (
 	"net/http"
+	"net/http/httptest"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"sluice/waf/openapi"
 )
 
+var anyPost = &http.Request{Method: http.MethodPost}
+
 // miss records 100 responses to a number of undocumented paths.
 func miss(c *coverage, paths, status int, media string) {
 	for i := range 100 {
-		c.observe("/api/flows/"+strconv.Itoa(i%paths), false, status, http.Header{"Content-Type": {media}})
+		c.observe(anyPost, "/api/flows/"+strconv.Itoa(i%paths), false, status, http.Header{"Content-Type": {media}})
 	}
 }
 
@@ -51,11 +55,32 @@ func TestTheReportOfNoMatchEndsWithItsCause(t *testing.T) {
 	now = now.Add(2 * time.Hour)
 	check("without requests", nil)
 	miss(seen, 20, 200, "application/json")
-	seen.observe("/flows", true, 404, nil)
+	seen.observe(anyPost, "/flows", true, 404, nil)
 	check("after a documented path that the service lacks", errNoMatch)
 	seen = d.coverageOf(new(openapi.Document))
 	check("with a new document", nil)
 	miss(seen, 20, 200, "application/json")
-	seen.observe("/flows", true, 200, nil)
+	seen.observe(anyPost, "/flows", true, 200, nil)
 	check("after a match", nil)
+}
+
+func TestAHealthCheckIsNoMatch(t *testing.T) {
+	for requests, want := range map[string]error{
+		"GET /health,HEAD /health,GET /health": errNoMatch,
+		"GET /health,GET /flows":               nil,
+		"GET /flows/1,GET /flows/2":            nil,
+		"GET /search?q=a":                      nil,
+		"POST /predict":                        nil,
+	} {
+		var seen coverage
+		for line := range strings.SplitSeq(requests, ",") {
+			method, target, _ := strings.Cut(line, " ")
+			r := httptest.NewRequest(method, target, nil)
+			seen.observe(r, r.URL.Path, true, 200, nil)
+		}
+		miss(&seen, 20, 200, "application/json")
+		if got := seen.trouble(time.Now()); got != want {
+			t.Errorf("%s: got %v, want %v", requests, got, want)
+		}
+	}
 }
