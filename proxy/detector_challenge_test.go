@@ -19,6 +19,10 @@ func TestARepeatedRequestForAChallengeIsOneGuess(t *testing.T) {
 		{basic, series{line: "GET /shop.git/info/refs?service=git-upload-pack"}, false},
 		{`digest realm="files", nonce="1"`, series{line: "HEAD /report"}, false},
 		{"Negotiate", series{line: "GET /report"}, false},
+		{`Bearer realm="x", Basic realm="x"`, series{line: "GET /report"}, false},
+		{`Bearer realm="a\", basic plan", digest = 1`, series{line: "GET /report"}, true},
+		{basic, series{line: "GET /acme/login.git/info/refs?service=git-upload-pack"}, false},
+		{basic, series{line: "GET /other/login.git/info/refs?service=git-upload-pack"}, true},
 		{"", series{line: "GET /report"}, true},
 		{"Bearer", series{line: "GET /report"}, true},
 		{basic, series{line: "GET /report", header: "Authorization: Basic YTpi"}, true},
@@ -33,7 +37,7 @@ func TestARepeatedRequestForAChallengeIsOneGuess(t *testing.T) {
 				w.WriteHeader(http.StatusUnauthorized)
 			}), `
 routes: [{path: /*, service: app, auth: none, cost: 0}]
-waf: {mode: "off", detector: {mode: enforce}}
+waf: {mode: "off", detector: {mode: enforce, logins: {/acme/login.git/info/refs: []}}}
 `)
 			status := 0
 			for attempt := range 30 {
