@@ -71,6 +71,10 @@ func (in *inspection) contextOfAttribute(i int) int {
 	case meansQuery:
 		return inStatement
 	}
+	owner := strings.ToLower(doc.attributeOwners[i])
+	if partsOfSecrets.has(name) && in.setting.meaningOf(owner, doc.attributes[i]) == meansSecret {
+		return inSecret // <password value="…"/>
+	}
 	if name == "schemalocation" {
 		return inSchemaLocation
 	}

@@ -25,3 +25,10 @@ func TestAFilterInAQueryMaySearchForAWord(t *testing.T) {
 	judgeValues(t, "filter", false, "name LIKE '%iris%'", "tags.model ILIKE '%iris-v2%'")
 	judgeValues(t, "filter", true, "name ILIKE '%iris%' OR 1=1--", "name ILIKE '%1 OR 2>1--%'")
 }
+
+func TestConstantsThatMatchAPatternAreAnInjection(t *testing.T) {
+	for _, attack := range []string{"x' OR 'a' ILIKE 'a", "x' OR 'a' GLOB 'a", "1 OR 'a' ILIKE 'a'"} {
+		judgeValues(t, "id", true, attack)
+		judge(t, inMember("filter", "", "")(attack), true)
+	}
+}

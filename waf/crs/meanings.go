@@ -137,14 +137,14 @@ func carriesQuery(name string) bool { return sqlNames.has(name) || queryCarriers
 const longestPathWord = 16
 
 // repetitions are the names of the field in which a user types a password a second time.
-const repetitions = "confirm confirmation repeat retype reenter again"
+const repetitions = "confirm confirmation repeat retype reenter"
 
 var (
 	logInPaths = set("login log-in log_in logon signin sign-in sign_in signup sign-up sign_up register registration auth " +
 		"authenticate session sessions token password passwords change-password reset-password j_security_check")
 	// secretsOfLogIn are names that mean a password only on such a path.
 	secretsOfLogIn = set("p key pin credential credentials new old current value " + repetitions)
-	partsOfSecrets = set("first second value new old current " + repetitions)
+	partsOfSecrets = set("first second value new old current again " + repetitions)
 	queryPaths     = set("query queries query_range sql _sql statement statements")
 	sqlNames       = set("sql rawsql raw_sql sql_query sqlquery influxql")
 	queryCarriers  = set("q query queries expr expression statement statements stmt match match[] promql logql body")

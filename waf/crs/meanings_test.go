@@ -75,6 +75,7 @@ func TestWhatArgumentsMean(t *testing.T) {
 		{path: "/user/sign_up", name: "retype", value: quote},
 		{path: "/register", name: "reenter", value: quote},
 		{name: "password[again]", value: quote},
+		{path: "/auth/x", name: "again", value: quote, refused: true},
 		{name: "retype", value: quote, refused: true},
 		{path: "/query", name: "q", value: `SELECT mean("usage") FROM "cpu" WHERE "host" = 'a' AND time > now() - 1h GROUP BY time(10m) fill(null); SHOW DATABASES`},
 		{path: "/query", name: "q", value: `SHOW TAG VALUES FROM "cpu" WITH KEY = "host" WHERE "region" =~ /eu.*/`},

@@ -160,8 +160,11 @@ func (f contextFilter) contextsOf(rule int, d types.MatchData) uint {
 	case variables.RequestCookies:
 		return f.cookies[d.Key()]
 	case variables.RequestXML:
-		if d.Key() == xmlAttributes && slices.Contains(forAttributes, rule) {
-			return f.attributes[f.originals[addressOf(d.Key())]]
+		if d.Key() == xmlAttributes {
+			contexts := f.attributes[f.originals[addressOf(d.Key())]]
+			if contexts == 1<<inSecret || slices.Contains(forAttributes, rule) {
+				return contexts
+			}
 		}
 		if d.Key() == xmlAttributes && f.attributes[d.Value()] != 0 {
 			return f.xml &^ (1 << inSecret)

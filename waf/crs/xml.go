@@ -12,6 +12,7 @@ type document struct {
 	texts, attributes []string
 	elements          []string // for each text, the name of the element that begins before it, or ""
 	attributeNames    []string // for each of attributes
+	attributeOwners   []string // for each of attributes, the name of its element
 	// joined has the texts of elements that comments, processing instructions or CDATA sections divide. Services
 	// read one text where the engine sees several.
 	joined []string
@@ -66,6 +67,7 @@ func readXML(body string, asHTML bool) (doc document) {
 			for _, a := range t.Attr {
 				doc.attributes = append(doc.attributes, a.Value)
 				doc.attributeNames = append(doc.attributeNames, a.Name.Local)
+				doc.attributeOwners = append(doc.attributeOwners, element)
 			}
 		case xml.EndElement:
 			element = ""
