@@ -161,7 +161,8 @@ requests of the last 24 hours would have passed.`
 			tag = args[0]
 			body["tag"] = tag
 		}
-		if warning := firewallapi.PathWarning(tag, firewallapi.Exclusion{Rule: rule, Argument: *argument}); warning != "" {
+		warning := firewallapi.PathWarning(*route, tag, firewallapi.Exclusion{Rule: rule, Argument: *argument})
+		if warning != "" {
 			cmd.PrintErrln("warning:", warning)
 		}
 		id := cmp.Or(*name, exclusionName(args[0], *route, *tenant, *argument))

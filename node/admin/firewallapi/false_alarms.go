@@ -111,7 +111,7 @@ func (g *Group) allowRequest(c *api.Call) error {
 	for i := range x.Exclusions {
 		x.Exclusions[i].Name = x.nameOf(x.Exclusions[i])
 	}
-	x.Warning = PathWarning("", x.Exclusions...)
+	x.Warning = PathWarning(x.Route, "", x.Exclusions...)
 	if x.Others, err = g.othersOf(c.R.Context(), x, id); err != nil {
 		return err
 	}
