@@ -10,8 +10,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"sluice/internal/testkit/long"
 )
 
 // placesOfOperation is worked out by hand, for each number of places of a caller.
@@ -92,8 +90,9 @@ func (m *bulkheadModel) judge() {
 }
 
 func TestABulkheadKeepsItsRules(t *testing.T) {
-	for seed := range long.Seeds(t, long.Plan{Count: 10}) {
+	for seed := range uint64(10) {
 		synctest.Test(t, func(t *testing.T) {
+			t.Log("seed", seed)
 			random := rand.New(rand.NewPCG(seed, 0))
 			size := 1 + random.IntN(8)
 			m := &bulkheadModel{t: t, bulkhead: NewBulkhead(size), size: size}

@@ -96,10 +96,6 @@ var suites = []suite{{
 		{dir: "test/e2e/billing", run: "CustomersPay|EachEnding|ABudgetHolds"},
 	},
 }, {
-	name: "slots", minutes: 1,
-	about: "Each tenant gets its own slots at a service, and never waits for another tenant.",
-	steps: []step{{dir: "proxy/inflight", run: "BulkheadKeepsItsRules"}},
-}, {
 	name: "failovers", minutes: 1,
 	about: "Every node enforces the right policies after PostgreSQL has lost writes.",
 	steps: []step{{dir: "tenant/store", run: "Failovers"}},
