@@ -266,6 +266,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		background("reports", a.gateway.RunBacklog, time.Second),
 		background("shadow limits", shadows.Run, 5*time.Second),
 		background("postponed costs", a.gateway.SettlePostponed, 5*time.Second),
+		background("abandoned calls", a.gateway.KeepAbandoned, time.Second),
 		{"proxy", a.startProxy, a.drain, 0},                 // it has its own limit, node.drain_timeout
 		background("ACME", a.certs.ACME.Run, 2*time.Second), // the proxy responds to challenges
 		background("keys of issuers", a.finishKeys, time.Second),

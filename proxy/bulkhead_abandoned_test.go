@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"sluice/conf"
+	"sluice/internal/task"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
 )
@@ -113,4 +114,18 @@ func TestADrainDoesNotWaitForAnAbandonedCall(t *testing.T) {
 		t.Error(err)
 	}
 	f.awaitSlots(1, 0)
+}
+
+func TestAbandonedCallsEndWithTheGateway(t *testing.T) {
+	forEachProtocol(t, oneSlot+", timeout: {request: 1h}", func(t *testing.T, f *bulkheadFixture) {
+		owner := task.Start(f.KeepAbandoned)
+		f.abandon(f.call("/api/slow", nil, f.acme))
+		err := owner.Stop(t.Context())
+		if left := f.forwarding.Abandoned(); err != nil || left != 0 {
+			t.Errorf("%d calls are left, with the error %v; want none", left, err)
+		}
+		f.awaitSlots(0, 0)
+		f.abandon(f.call("/api/slow", nil, f.acme))
+		f.awaitCount("are cancelled", &f.cancelled, 2)
+	})
 }

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"context"
 	"sync"
 
 	"sluice/proxy/inflight"
@@ -44,6 +45,14 @@ func (g *Gateway) ScaleCapacities() {
 	for _, s := range g.live().scaling {
 		s.Resize(g.shares.node)
 	}
+}
+
+// KeepAbandoned lets calls keep their slots after their clients have left, until ctx ends. It then cancels them, and
+// waits for their goroutines.
+func (g *Gateway) KeepAbandoned(ctx context.Context) error {
+	<-ctx.Done()
+	g.forwarding.EndAbandoned()
+	return nil
 }
 
 // Capacities returns the state of the services that have a capacity, by name. nil: there are none.

@@ -176,6 +176,7 @@ func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, liste
 		g.stopBacklog()
 		g.AwaitReports()
 		g.EndMirrors()
+		g.forwarding.EndAbandoned()
 		g.stopLog()
 		cancel()
 		<-ended

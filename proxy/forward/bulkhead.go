@@ -7,7 +7,6 @@ import (
 
 	"sluice/proxy/inflight"
 	"sluice/proxy/reject"
-	"sluice/proxy/upstream"
 	"sluice/telemetry"
 	"sluice/telemetry/trace"
 )
@@ -57,24 +56,3 @@ func (x *Exchange) waitForOwnSlot() *reject.Rejection {
 // OutlastClient makes a request that has a slot of its tenant keep it after the client has left, until the service
 // responds. Most services work on, so a client that times out and retries could otherwise start any amount of work.
 func (x *Exchange) OutlastClient() { x.out.OutlastsClient = x.slot.Taken() }
-
-// maxAbandoned bounds the abandoned calls of a node, which have a connection each. Further ones are cancelled.
-const maxAbandoned = 4096
-
-// passSlotTo gives the request's slot to its abandoned call. The request itself ends now, like any whose client has
-// left. Nobody waits for the goroutine, which ends with the call's timeout: an abandoned call must not hold a drain.
-func (x *Exchange) passSlotTo(call *upstream.Abandoned) {
-	node, b, slot := x.node, x.service.bulkhead, x.slot
-	x.slot = inflight.Slot{}
-	if node.abandoned.Add(1) > maxAbandoned {
-		call.Abort()
-	}
-	go func() {
-		timedOut := call.Await()
-		node.abandoned.Add(-1)
-		b.Leave(slot, timedOut)
-	}()
-}
-
-// Abandoned returns the number of calls that keep a slot after their clients have left.
-func (n *Node) Abandoned() int64 { return n.abandoned.Load() }

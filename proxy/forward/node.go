@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"sluice/telemetry"
@@ -15,14 +14,14 @@ type Node struct {
 	metrics   *telemetry.Metrics
 	log       *slog.Logger
 	queueWait func(time.Duration) // records how long a request waited for its service
-	abandoned atomic.Int64        // calls that keep a slot after their clients have left
+	abandoned abandonedCalls
 
 	copies       sync.WaitGroup // on their way to mirrors; they outlive their requests
 	copyContext  context.Context
 	cancelCopies context.CancelFunc
 }
 
-// NewNode returns the state of a process. Its owner calls EndMirrors at the end.
+// NewNode returns the state of a process. Its owner calls EndMirrors and EndAbandoned at the end.
 func NewNode(metrics *telemetry.Metrics, log *slog.Logger) *Node {
 	n := &Node{metrics: metrics, log: log, queueWait: metrics.Timing("sluice_capacity_wait_seconds")}
 	n.copyContext, n.cancelCopies = context.WithCancel(context.Background())
