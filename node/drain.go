@@ -27,6 +27,10 @@ func (a *app) drain(context.Context) error {
 	limit := a.reloader.InForce().Node.DrainTimeout.Std()
 	end := time.AfterFunc(limit, a.gateway.Streams().EndAll)
 	defer end.Stop()
+	// The last call that leaves a queue has the other half to finish. A client can repeat a rejected request safely,
+	// but not one that was cut off.
+	closeQueues := time.AfterFunc(limit/2, a.gateway.CloseTenantQueues)
+	defer closeQueues.Stop()
 	ctx, cancel := context.WithTimeout(a.draining, limit+drainMargin)
 	defer cancel()
 	idle := min(a.idleGrace, limit/2)

@@ -211,6 +211,7 @@ func (a *app) endIfCrashed(ctx context.Context, s *upgrade.Successor) error {
 		"successor", s.PID, "within", crashGrace.String())
 	a.markStopping()
 	upgrade.NotifySuccessorCrashed(a.log)
+	a.gateway.CloseTenantQueues()
 	a.gateway.Streams().EndAll()
 	if wait.Sleep(ctx, crashGrace) == nil {
 		a.cutDrain()

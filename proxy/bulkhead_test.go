@@ -100,6 +100,29 @@ func TestWaitingRequestsSurviveAReloadToAnyCapacity(t *testing.T) {
 	}
 }
 
+func TestClosedQueuesRejectOnlyRequestsThatWaitForTheirTenant(t *testing.T) {
+	const total = "capacity: {requests: 1, wait: 1m}"
+	f := newBulkheadFixture(t, "http", oneSlot)
+	running := f.call("/api/slow", nil, f.acme)
+	f.awaitSlots(1, 0)
+	same, other := f.call("/api/slow", nil, f.acme), f.call("/other/slow", nil, f.acme)
+	f.awaitSlots(1, 2)
+	f.CloseTenantQueues()
+	f.awaitSlots(1, 0)
+	f.wantStatus(503, same, other, f.call("/api/slow", nil, f.acme))
+	f.awaitMetric(`sluice_outcomes_total{route="/api/*",outcome="own_queue"} 2`)
+	f.finish <- 200
+	f.wantStatus(200, running)
+	f.spent("acme", "standard", 1)
+
+	f.change(oneSlot, total)
+	first, second := f.call("/api/slow", nil, f.acme), f.call("/api/slow", nil, f.acme)
+	f.awaitSlots(1, 1)
+	f.finish <- 200
+	f.finish <- 200
+	f.wantStatus(200, first, second)
+}
+
 func TestAMessageThatEndsAnMCPCallDoesNotWaitBehindIt(t *testing.T) {
 	f := newBulkheadFixture(t, "http", oneSlot)
 	const asJSON = "Content-Type: application/json"

@@ -47,6 +47,9 @@ func (g *Gateway) ScaleCapacities() {
 	}
 }
 
+// CloseTenantQueues is [forward.Node.CloseTenantQueues].
+func (g *Gateway) CloseTenantQueues() { g.forwarding.CloseTenantQueues() }
+
 // KeepAbandoned lets calls keep their slots after their clients have left, until ctx ends. It then cancels them, and
 // waits for their goroutines.
 func (g *Gateway) KeepAbandoned(ctx context.Context) error {

@@ -1,7 +1,9 @@
 package forward
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"hash/maphash"
 	"time"
 
@@ -31,14 +33,23 @@ func (x *Exchange) operation() uint64 {
 	return maphash.Comparable(operationSeed, [2]string{x.Record.Route, x.Record.Operation})
 }
 
+var errQueueClosed = fmt.Errorf("%w: this process ends after an upgrade or a stop", inflight.ErrOwnTooLong)
+
+// CloseTenantQueues rejects the requests that wait for a slot of their tenant, now or later.
+func (n *Node) CloseTenantQueues() { n.closeQueues() }
+
 // waitForOwnSlot waits behind the caller's own requests.
 func (x *Exchange) waitForOwnSlot() *reject.Rejection {
 	b, who := x.service.bulkhead, x.slotOwner()
 	size := b.Size()
 	x.OwnSlots = trace.OwnSlots{Held: b.Held(who), Capacity: size, ForOperation: inflight.ForOneOperation(size)}
 	timeout := min(x.service.capacity.Wait.Std(), x.ResponseTimeout())
+	ctx, cancel := context.WithCancelCause(x.Head.HTTP.Context())
+	defer cancel(nil)
+	stop := context.AfterFunc(x.node.queuesOpen, func() { cancel(errQueueClosed) })
+	defer stop()
 	var err error
-	x.slot, err = b.Enter(x.Head.HTTP.Context(), who, x.operation(), timeout)
+	x.slot, err = b.Enter(ctx, who, x.operation(), timeout)
 	switch {
 	case err == nil:
 		return nil

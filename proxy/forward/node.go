@@ -16,6 +16,9 @@ type Node struct {
 	queueWait func(time.Duration) // records how long a request waited for its service
 	abandoned abandonedCalls
 
+	queuesOpen  context.Context // ends when no request may wait for a slot of its tenant any more
+	closeQueues context.CancelFunc
+
 	copies       sync.WaitGroup // on their way to mirrors; they outlive their requests
 	copyContext  context.Context
 	cancelCopies context.CancelFunc
@@ -25,5 +28,6 @@ type Node struct {
 func NewNode(metrics *telemetry.Metrics, log *slog.Logger) *Node {
 	n := &Node{metrics: metrics, log: log, queueWait: metrics.Timing("sluice_capacity_wait_seconds")}
 	n.copyContext, n.cancelCopies = context.WithCancel(context.Background())
+	n.queuesOpen, n.closeQueues = context.WithCancel(context.Background())
 	return n
 }

@@ -75,7 +75,7 @@ func (b *Bulkhead) Enter(ctx context.Context, who Caller, operation uint64, time
 	}
 	defer queued.Release()
 	slot, err := b.await(ctx, who, operation, timeout)
-	if err == ErrOwnTooLong {
+	if errors.Is(err, ErrOwnTooLong) {
 		b.late.Add(1)
 	}
 	return slot, err

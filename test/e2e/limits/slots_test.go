@@ -16,7 +16,7 @@ import (
 )
 
 const slotsConfig = `
-node: {name: "{{.Name}}", data_dir: "{{.Dir}}/data", drain_timeout: 10m}
+node: {name: "{{.Name}}", data_dir: "{{.Dir}}/data", drain_timeout: {{.Drain}}}
 listeners: [{address: "{{.Listen}}"}]
 admin: {address: "{{.Admin}}"}
 waf: {mode: off}
@@ -39,6 +39,10 @@ type busyService struct {
 }
 
 func startBusyService(t *testing.T, nodes int, redis string) *busyService {
+	return startBusyServiceWithDrain(t, nodes, redis, "10m")
+}
+
+func startBusyServiceWithDrain(t *testing.T, nodes int, redis, drainTimeout string) *busyService {
 	released := make(chan struct{})
 	s := &busyService{t: t, release: sync.OnceFunc(func() { close(released) })}
 	app := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -51,7 +55,7 @@ func startBusyService(t *testing.T, nodes int, redis string) *busyService {
 	tokens := issuers.Start(t)
 	s.busy = testkit.Bearer(issuers.Token(t, tokens, issuer.Claims{Tenant: "busy"}))
 	s.other = testkit.Bearer(issuers.Token(t, tokens, issuer.Claims{Tenant: "other"}))
-	vars := map[string]any{"Upstream": app.URL, "Issuer": tokens.URL(), "Redis": redis}
+	vars := map[string]any{"Upstream": app.URL, "Issuer": tokens.URL(), "Redis": redis, "Drain": drainTimeout}
 	s.nodes = testkit.StartCluster(t, testkit.ClusterOptions{Nodes: nodes, Config: slotsConfig, Vars: vars}).Nodes
 	t.Cleanup(s.finish)
 	s.awaitMetric("sluice_capacity_per_tenant"+ofApp, 24/nodes)
@@ -162,6 +166,32 @@ func TestAnUpgradeServesAndChargesTheRequestsThatWaitForASlot(t *testing.T) {
 	gateways.AwaitOneProcess(t, s.nodes[0])
 	s.await(30, 0)
 	s.wantQuotaLeft(70)
+}
+
+func TestAnUpgradeRejectsWaitingRequestsBeforeItsDrainRunsOut(t *testing.T) {
+	t.Parallel()
+	s := startBusyServiceWithDrain(t, 1, "", "10s")
+	s.send(18, "/reports")
+	s.await(18, 0)
+	client := s.nodes[0].Client(t)
+	var waiting sync.WaitGroup
+	for range 12 {
+		waiting.Go(func() {
+			response, err := client.Try(http.MethodGet, "/reports", s.busy)
+			if err != nil {
+				t.Errorf("a waiting request gets no response: %v", err)
+			} else if response.Status != http.StatusServiceUnavailable || response.Header.Get("Retry-After") != "1" {
+				t.Errorf("a waiting request gets %d with %v, want 503 with Retry-After", response.Status, response.Header)
+			}
+		})
+	}
+	s.await(18, 12)
+	gateways.Upgrade(t, s.nodes[0])
+	waiting.Wait()
+	s.finish()
+	gateways.AwaitOneProcess(t, s.nodes[0])
+	s.await(18, 0)
+	s.wantQuotaLeft(82)
 }
 
 func TestRedisCountsARequestThatWaitedForASlotOnce(t *testing.T) {
