@@ -6,6 +6,9 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -13,6 +16,7 @@ import (
 	"sluice/internal/task"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
+	"sluice/proxy/upstream"
 )
 
 // abandon lets the client of the only call leave, and waits until its request has ended.
@@ -128,4 +132,50 @@ func TestAbandonedCallsEndWithTheGateway(t *testing.T) {
 		f.abandon(f.call("/api/slow", nil, f.acme))
 		f.awaitCount("are cancelled", &f.cancelled, 2)
 	})
+}
+
+func (f *bulkheadFixture) firstEndpoint() upstream.EndpointStatus {
+	return f.deps.Upstreams.Status()[0].Endpoints[0]
+}
+
+// addReplica gives the service a second endpoint, which responds with 204 at once.
+func (f *bulkheadFixture) addReplica() {
+	replica := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(204) }))
+	f.t.Cleanup(replica.Close)
+	first := strconv.Quote(f.firstEndpoint().URL)
+	f.change(first, first+", "+strconv.Quote(replica.URL))
+}
+
+func TestAnAbandonedCallIsLoadOfItsEndpointUntilThatIsRemoved(t *testing.T) {
+	f := newBulkheadFixture(t, "http", "capacity: {per_tenant: 30}, timeout: {request: 1h}")
+	f.abandon(f.call("/api/slow", nil, f.acme))
+	testkit.Await(t, "the endpoint has a call in flight", func() bool { return f.firstEndpoint().Inflight == 1 })
+	f.addReplica()
+	for range 6 {
+		f.wantStatus(204, f.call("/api/x", nil, f.acme))
+	}
+	f.awaitSlots(1, 0)
+	f.change(strconv.Quote(f.firstEndpoint().URL)+", ", "")
+	f.awaitSlots(0, 0)
+}
+
+func TestAnAbandonedCallEndsWhenAHealthyReplicaTakesOver(t *testing.T) {
+	f := newBulkheadFixture(t, "http", oneSlot+", timeout: {request: 1h}")
+	f.abandon(f.call("/api/slow", nil, f.acme))
+	f.change(oneSlot, oneSlot+", health: {path: /sick}")
+	testkit.Await(t, "the endpoint is unhealthy", func() bool { return f.firstEndpoint().State == upstream.Unhealthy })
+	next := f.call("/api/x", nil, f.acme)
+	f.awaitSlots(1, 1)
+	f.addReplica()
+	f.awaitSlots(0, 0)
+	<-next.status // it has the endpoints of the configuration that it began with
+	f.wantStatus(204, f.call("/api/x", nil, f.acme))
+}
+
+func TestAnAbandonedCallGivesUpItsConnectionInAFullPool(t *testing.T) {
+	f := newBulkheadFixture(t, "http", oneSlot+", max_connections: 1, timeout: {request: 1h}")
+	f.abandon(f.call("/api/slow", nil, f.acme))
+	other := f.call("/api/x", nil, f.as("globex", "standard"))
+	f.awaitSlots(0, 0)
+	f.wantStatus(200, other)
 }

@@ -65,6 +65,9 @@ func newBulkheadFixture(t *testing.T, protocol, settings string) *bulkheadFixtur
 }
 
 func (f *bulkheadFixture) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == "/sick" {
+		w.WriteHeader(http.StatusInternalServerError)
+	}
 	if !strings.Contains(r.URL.Path, "/slow") {
 		return
 	}

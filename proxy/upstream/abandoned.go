@@ -2,6 +2,8 @@ package upstream
 
 import (
 	"net/http"
+	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -10,17 +12,21 @@ import (
 const maxAbandonedWait = 5 * time.Minute
 
 // Abandoned is a call whose client has left, while the upstream has the whole request and has not responded. It has
-// only the connection or stream, and nothing of the Request or Response. Its result does not count for the endpoint.
-// Its owner calls Await once.
+// only the connection or stream, and nothing of the Request or Response. It counts as in flight at its endpoint, but
+// its result does not count. Its owner calls Await once.
 type Abandoned struct {
+	e       *Endpoint
 	timeout time.Duration // the rest of the try's
 	await   func()        // returns with the head of the response or a failure, and frees the connection or stream
 	abort   func()        // makes await return
 }
 
-// Await returns when the upstream responds or fails, when the timeout of the try ends, or after Abort. It discards the
-// response.
+// Await returns when the upstream responds or fails, when the timeout of the try ends, or after Abort, which the
+// endpoint may call, too. It discards the response.
 func (a *Abandoned) Await() (timedOut bool) {
+	a.e.abandoned.add(a)
+	defer a.e.abandoned.remove(a)
+	a.e.ensureActive()
 	timer := time.AfterFunc(a.timeout, a.abort)
 	a.await()
 	return !timer.Stop()
@@ -28,6 +34,48 @@ func (a *Abandoned) Await() (timedOut bool) {
 
 // Abort cancels the call at the upstream.
 func (a *Abandoned) Abort() { a.abort() }
+
+// abandonedSet has the abandoned calls of an endpoint.
+type abandonedSet struct {
+	count atomic.Int64
+	calls sync.Map // its keys are *Abandoned
+}
+
+func (s *abandonedSet) add(a *Abandoned) {
+	s.calls.Store(a, nil)
+	s.count.Add(1)
+}
+
+func (s *abandonedSet) remove(a *Abandoned) {
+	s.calls.Delete(a)
+	s.count.Add(-1)
+}
+
+// abort cancels up to n calls.
+func (s *abandonedSet) abort(n int64) {
+	for call := range s.calls.Range {
+		if n == 0 {
+			return
+		}
+		call.(*Abandoned).Abort()
+		n--
+	}
+}
+
+// checkAbandoned cancels the abandoned calls that are in the way. If e gets no new requests, they only keep their
+// tenants from the other endpoints. If its pool is full, requests that still have a client need the connections. The
+// ticker calls it.
+func (e *Endpoint) checkAbandoned() {
+	count := e.abandoned.count.Load()
+	if count == 0 {
+		return
+	}
+	if owner := e.state.owner.Load(); owner == nil || owner.Find(e.ID(), nil) == nil {
+		e.abandoned.abort(count)
+		return
+	}
+	e.abandoned.abort(e.pool.waiting.Load())
+}
 
 // outlastsClient reports whether the call may become Abandoned. Servers of gRPC stop working on a cancelled call.
 func (r *Request) outlastsClient() bool { return r.OutlastsClient && !r.isCall() }
@@ -49,7 +97,7 @@ func (in *Response) abandonConn(method string, timeout time.Duration) *Error {
 		discarded.releaseReader()
 		c.pool.drop(c)
 	}
-	return &Error{Kind: Canceled, Cause: why, Sent: true, Abandoned: &Abandoned{timeout, await, c.watchdog.abort}}
+	return &Error{Kind: Canceled, Cause: why, Sent: true, Abandoned: &Abandoned{in.e, timeout, await, c.watchdog.abort}}
 }
 
 // Values of stream.progress.
@@ -104,5 +152,5 @@ func (in *Response) abandonStream(done <-chan struct{}, timeout time.Duration) *
 		e.h2.end(s)
 	}
 	abort := func() { s.cancel(errAborted) }
-	return &Error{Kind: Canceled, Cause: why, Sent: true, Abandoned: &Abandoned{timeout, await, abort}}
+	return &Error{Kind: Canceled, Cause: why, Sent: true, Abandoned: &Abandoned{e, timeout, await, abort}}
 }

@@ -27,7 +27,8 @@ func TestAnAbandonedCallEndsWithItsTimeoutOrAfterFiveMinutes(t *testing.T) {
 			w.check(left)
 
 			service, abort := context.WithCancel(t.Context())
-			call := Abandoned{timeout: w.endInterruptions(), await: func() { <-service.Done() }, abort: abort}
+			e := &Endpoint{reg: NewRegistry(Options{})}
+			call := Abandoned{e: e, timeout: w.endInterruptions(), await: func() { <-service.Done() }, abort: abort}
 			call.Await()
 			if got := time.Since(left); got != c.want {
 				t.Errorf("timeouts %v and %v: it ends %v after its client, want %v", c.request, c.header, got, c.want)

@@ -54,13 +54,14 @@ type Endpoint struct {
 
 	// load has two counts in one word, because they change together: all exchanges ever begun in the upper 40
 	// bits, and those in flight in the lower 24.
-	load     atomic.Uint64
-	failures atomic.Uint64
-	faults   atomic.Uint64 // bad responses that are no failures; see verdict
-	unjudged atomic.Uint64 // exchanges that say nothing about the endpoint
-	streak   streak
-	state    healthState
-	history  history
+	load      atomic.Uint64
+	abandoned abandonedSet // in flight, too, but no longer in load
+	failures  atomic.Uint64
+	faults    atomic.Uint64 // bad responses that are no failures; see verdict
+	unjudged  atomic.Uint64 // exchanges that say nothing about the endpoint
+	streak    streak
+	state     healthState
+	history   history
 }
 
 const (
@@ -132,8 +133,10 @@ func newEndpoint(r *Registry, id identity) (*Endpoint, error) {
 // URL returns the URL from the configuration, for logs and labels.
 func (e *Endpoint) URL() string { return e.url }
 
-// inflight returns the number of exchanges in flight.
-func (e *Endpoint) inflight() int { return int(e.load.Load() & (1<<loadBits - 1)) }
+// inflight returns the number of exchanges in flight, with the abandoned calls.
+func (e *Endpoint) inflight() int {
+	return int(e.load.Load()&(1<<loadBits-1)) + int(e.abandoned.count.Load())
+}
 
 // hostOf returns the value of the request's Host field.
 func (e *Endpoint) hostOf(out *Request) string { return cmp.Or(out.Host, e.host) }
@@ -269,4 +272,5 @@ func (e *Endpoint) check(now time.Time) {
 	e.pool.check(now)
 	e.watchdogs.each(func(w *watchdog) { w.check(now) })
 	e.checkCircuit(now)
+	e.checkAbandoned()
 }

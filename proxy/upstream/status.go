@@ -115,10 +115,9 @@ func (e *Endpoint) withAddresses(weight int) EndpointStatus {
 }
 
 func (e *Endpoint) status(weight int) EndpointStatus {
-	load := e.load.Load()
 	s := EndpointStatus{
 		URL: e.url, State: Healthy, Weight: weight,
-		Inflight: int(load & (1<<loadBits - 1)), Exchanges: load >> loadBits,
+		Inflight: e.inflight(), Exchanges: e.load.Load() >> loadBits,
 		Connections: int(e.pool.open.Load()), Idle: e.pool.idle(), Waiting: int(e.pool.waiting.Load()),
 		Failures: e.failures.Load(), Drained: e.isDrained(),
 	}
