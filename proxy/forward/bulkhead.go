@@ -57,7 +57,7 @@ func (x *Exchange) waitForOwnSlot() *reject.Rejection {
 		return reject.Because(reject.ClientGone, err)
 	}
 	rej := &reject.Rejection{Code: reject.ServiceBusy, Retry: time.Second, Cause: err}
-	if !b.Stalled(who) {
+	if !b.Stalled(who, x.operation()) {
 		rej.Detail = "The service works on as many of your requests as it takes at once; try again when one has ended."
 		x.Record.Outcome = telemetry.OutcomeOwnQueue
 	}

@@ -9,15 +9,21 @@ import (
 
 // Errors of [Bulkhead.Enter].
 var (
-	ErrOwnQueueFull = errors.New("too many of the caller's own requests wait for its slots at the service")
+	ErrOwnQueueFull = errors.New("the caller's own slots at the service are taken, and too many requests wait")
 	ErrOwnTooLong   = errors.New("none of the caller's own slots at the service was free in time")
 )
+
+// maxWaitingOfAddress bounds the queue of a caller without a tenant. Addresses are cheap and waiting requests take
+// memory, so all such callers together get only the MaxWaiting of one tenant.
+const maxWaitingOfAddress = MaxWaiting / 10
 
 // Bulkhead gives each caller places and a queue of its own at a service. Make it with NewBulkhead.
 type Bulkhead struct {
 	lanes   gate   // by caller and operation; a request passes it first
 	callers gate   // by caller
 	queued  Counts // the requests of each caller that wait at either gate
+
+	queuedOfAddresses atomic.Int64 // the part of queued that has no tenant
 
 	full, late atomic.Uint64 // rejected requests
 }
@@ -68,7 +74,16 @@ func (b *Bulkhead) TryEnter(who Caller, operation uint64) Slot {
 
 // Enter is TryEnter, but waits for the place. The error is that of ctx when it ends, ErrOwnQueueFull or ErrOwnTooLong.
 func (b *Bulkhead) Enter(ctx context.Context, who Caller, operation uint64, timeout time.Duration) (Slot, error) {
-	queued := b.queued.Take(who.Key, MaxWaiting)
+	room := int64(MaxWaiting)
+	if who.Tenant == "" {
+		room = maxWaitingOfAddress
+		together := b.queuedOfAddresses.Add(1)
+		defer b.queuedOfAddresses.Add(-1)
+		if together > MaxWaiting {
+			room = 0
+		}
+	}
+	queued := b.queued.Take(who.Key, room)
 	if queued == nil {
 		b.full.Add(1)
 		return Slot{}, ErrOwnQueueFull
@@ -98,15 +113,20 @@ func (b *Bulkhead) await(ctx context.Context, who Caller, operation uint64, time
 
 // Leave frees a place. timedOut says that the service has not responded to its request in time.
 func (b *Bulkhead) Leave(s Slot, timedOut bool) {
-	if s.caller.timedOut.Load() != timedOut {
-		s.caller.timedOut.Store(timedOut)
+	for _, c := range [...]*Count{s.caller, s.lane} {
+		if c.timedOut.Load() != timedOut {
+			c.timedOut.Store(timedOut)
+		}
 	}
 	b.callers.leave(s.caller)
 	b.lanes.leave(s.lane)
 }
 
-// Stalled reports whether the caller's last request has timed out. Its queue is then the fault of the service.
-func (b *Bulkhead) Stalled(who Caller) bool { return b.callers.counts.find(who).timedOut.Load() }
+// Stalled reports whether the caller's last request has timed out, or its last one of the operation. Its queue is then
+// the fault of the service.
+func (b *Bulkhead) Stalled(who Caller, operation uint64) bool {
+	return b.callers.counts.find(who).timedOut.Load() || b.lanes.counts.find(laneOf(who, operation)).timedOut.Load()
+}
 
 // Held returns the number of places that the caller has.
 func (b *Bulkhead) Held(who Caller) int { return int(b.callers.counts.find(who).has()) }

@@ -37,9 +37,10 @@ func (m *bulkheadModel) arrive(caller, operation uint64) {
 	ctx, cancel := context.WithCancel(m.t.Context())
 	c := &modelCall{caller: caller, operation: operation, cancel: cancel, deadline: time.Now().Add(time.Minute)}
 	m.calls = append(m.calls, c)
-	c.slot = m.bulkhead.TryEnter(Caller{Key: caller}, operation)
+	who := Caller{Key: caller, Tenant: "any"}
+	c.slot = m.bulkhead.TryEnter(who, operation)
 	if !c.slot.Taken() {
-		go func() { c.slot, c.err = m.bulkhead.Enter(ctx, Caller{Key: caller}, operation, time.Minute) }()
+		go func() { c.slot, c.err = m.bulkhead.Enter(ctx, who, operation, time.Minute) }()
 	}
 }
 
@@ -125,7 +126,8 @@ func TestEachCallerHasAQueueOfItsOwnInOrder(t *testing.T) {
 			m.arrive(1, 0)
 			synctest.Wait()
 		}
-		if _, err := m.bulkhead.Enter(t.Context(), Caller{Key: 1}, 8, time.Minute); err != ErrOwnQueueFull {
+		who := Caller{Key: 1, Tenant: "any"}
+		if _, err := m.bulkhead.Enter(t.Context(), who, 8, time.Minute); err != ErrOwnQueueFull {
 			t.Errorf("one request too many: %v", err)
 		}
 		m.arrive(2, 0)
@@ -183,5 +185,42 @@ func TestABulkheadForgetsIdleCallers(t *testing.T) {
 		if n := len(slices.Collect(g.counts.entries())); n > numBuckets {
 			t.Errorf("a table has %d keys, want at most %d", n, numBuckets)
 		}
+	}
+}
+
+func TestAllAddressesTogetherQueueNoMoreThanOneTenant(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := NewBulkhead(1)
+		flood := func(who Caller, wantWaiting int) {
+			t.Helper()
+			b.TryEnter(who, 0)
+			for range 150 {
+				go b.Enter(t.Context(), who, 0, time.Minute)
+				synctest.Wait()
+			}
+			if got := b.Stats().Waiting; got != wantWaiting {
+				t.Fatalf("after those of %+v, %d requests wait, want %d", who, got, wantWaiting)
+			}
+		}
+		for i := range 12 {
+			flood(Caller{Key: uint64(i)}, min(1000, 100*(i+1)))
+		}
+		flood(Caller{Key: 20, Tenant: "acme"}, 1150)
+		time.Sleep(time.Hour)
+		flood(Caller{Key: 21}, 100)
+	})
+}
+
+func TestAHungOperationStaysStalledWhileOthersRespond(t *testing.T) {
+	const hung, quick = 8, 16
+	b, who := NewBulkhead(4), Caller{Key: 1}
+	b.Leave(b.TryEnter(who, hung), true)
+	b.Leave(b.TryEnter(who, quick), false)
+	if !b.Stalled(who, hung) || b.Stalled(who, quick) {
+		t.Errorf("stalled: %v and %v, want only the first", b.Stalled(who, hung), b.Stalled(who, quick))
+	}
+	b.Leave(b.TryEnter(who, hung), false)
+	if b.Stalled(who, hung) {
+		t.Error("the operation is still stalled after a response")
 	}
 }

@@ -45,7 +45,8 @@
 //
 //  1. A caller and each of its operations have at most their number of places, except after that was lowered.
 //  2. No request waits while both its caller and its operation have a free place.
-//  3. Each caller may have MaxWaiting requests that wait. The node's memory budget bounds those of all together.
+//  3. Each tenant may have MaxWaiting requests that wait, and so may all other callers together. The node's memory
+//     budget bounds the sum.
 //
 // A request that does not wait writes to two words of its caller. Each queue has its own lock. The tables keep only the
 // keys that were in use when their bucket last got a new one, so they do not grow with past callers.
