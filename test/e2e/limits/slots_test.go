@@ -181,7 +181,7 @@ func TestAnUpgradeRejectsWaitingRequestsBeforeItsDrainRunsOut(t *testing.T) {
 			if err != nil {
 				t.Errorf("a waiting request gets no response: %v", err)
 			} else if response.Status != http.StatusServiceUnavailable || response.Header.Get("Retry-After") != "1" {
-				t.Errorf("a waiting request gets %d with %v, want 503 with Retry-After", response.Status, response.Header)
+				t.Errorf("got %d with %v, want 503 with Retry-After", response.Status, response.Header)
 			}
 		})
 	}
