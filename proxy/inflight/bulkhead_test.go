@@ -31,6 +31,8 @@ type bulkheadModel struct {
 	bulkhead *Bulkhead
 	size     int
 	calls    []*modelCall
+
+	mu sync.Mutex // orders the result of a request that times out after the reads of judge
 }
 
 func (m *bulkheadModel) arrive(caller, operation uint64) {
@@ -40,7 +42,12 @@ func (m *bulkheadModel) arrive(caller, operation uint64) {
 	who := Caller{Key: caller, Tenant: "any"}
 	c.slot = m.bulkhead.TryEnter(who, operation)
 	if !c.slot.Taken() {
-		go func() { c.slot, c.err = m.bulkhead.Enter(ctx, who, operation, time.Minute) }()
+		go func() {
+			slot, err := m.bulkhead.Enter(ctx, who, operation, time.Minute)
+			m.mu.Lock()
+			defer m.mu.Unlock()
+			c.slot, c.err = slot, err
+		}()
 	}
 }
 
@@ -56,6 +63,8 @@ func (m *bulkheadModel) end(i int) {
 
 func (m *bulkheadModel) judge() {
 	synctest.Wait()
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	type lane struct{ caller, operation uint64 }
 	ofCaller, ofLane, waiting := map[uint64]int{}, map[lane]int{}, map[lane]bool{}
 	inFlight := 0
