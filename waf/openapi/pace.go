@@ -16,11 +16,12 @@ const (
 	// building a document when the gateway gives up, so to ask again costs it more than to wait.
 	minBuildTimeout, maxBuildTimeout = 30 * time.Second, 4 * time.Minute
 	// A request that hangs delays the next one, so it ends after hangTimeout, unless the document may need longer: it
-	// has always been slow, or has never arrived in maxHangs timeouts.
+	// has always been slow, or maxHangs fetches have timed out since it last arrived.
 	hangTimeout, maxHangs = time.Minute, 10
 
-	// The pause between two fetches is pauseFactor times the fastest recent one, up to maxPause.
-	pauseFactor, maxPause = 20, 5 * time.Minute
+	// The pause between two fetches is pauseFactor times the fastest recent one, up to maxPause. Each success allows
+	// pauseStep more of it, because a node may have started while the service was slow.
+	pauseFactor, pauseStep, maxPause = 20, 30 * time.Second, 5 * time.Minute
 	// retryAfter is the pause after a failed fetch while there is no document yet, or one of its roots is uncertain.
 	// Failures that are slow extend it up to maxRetryAfter.
 	retryAfter, maxRetryAfter = 2 * time.Second, 30 * time.Second
@@ -34,8 +35,9 @@ type pace struct {
 	failed         bool          // the last fetch has failed
 	timedOut       bool          // it has failed by a timeout
 
-	successes, timeouts int
-	recent              [100]time.Duration // a ring with the durations of successful fetches, which outlasts an incident
+	successes int
+	timeouts  int                // since the last success
+	recent    [100]time.Duration // a ring with the durations of successful fetches, which outlasts an incident
 }
 
 // fastest returns the duration of the fastest recent successful fetch, or 0 if there is none.
@@ -49,7 +51,7 @@ func (p *pace) fastest() time.Duration {
 // buildTimeout returns how long the service has to begin its next response.
 func (p *pace) buildTimeout() time.Duration {
 	timeout := min(max(2*p.last, minBuildTimeout), maxBuildTimeout)
-	if p.successes == 0 && p.timeouts >= maxHangs {
+	if p.timeouts >= maxHangs {
 		return timeout
 	}
 	return min(timeout, max(hangTimeout, 2*p.fastest()))
@@ -81,6 +83,7 @@ func (p *pace) measure(ctx context.Context, fetch func(context.Context) error) e
 	case !p.failed:
 		p.recent[p.successes%len(p.recent)] = p.last
 		p.successes++
+		p.timeouts = 0
 	case p.timedOut && p.last > 0:
 		p.timeouts++
 	}
@@ -105,5 +108,5 @@ func (p *pace) pause(interval time.Duration, urgent bool) time.Duration {
 	if p.successes < 2 { // many services build their document only for the first request
 		return interval
 	}
-	return max(interval, min(pauseFactor*p.fastest(), maxPause))
+	return max(interval, min(pauseFactor*p.fastest(), time.Duration(p.successes)*pauseStep, maxPause))
 }
