@@ -279,6 +279,8 @@ func (s *stage) play(x *exchange, address string, patience patience) (*run, erro
 	case !x.again:
 	case answer.framing == untilClose || strings.EqualFold(strings.Join(valuesOf(answer.fields, "Connection"), ""), "close"):
 		r.next = "the answer ends the connection"
+	case x.client != 2 && answer.ending == "": // its reader still has the connection
+		r.next = "the answer has not ended"
 	default:
 		next := &exchange{
 			client: x.client, service: x.service, method: "GET", target: "/next", status: 204, shape: inTurn,
