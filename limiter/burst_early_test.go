@@ -4,6 +4,9 @@ import (
 	"context"
 	"testing"
 	"testing/synctest"
+
+	"sluice/conf"
+	"sluice/internal/must"
 )
 
 func TestABurstThatWasPaidEarlyCountsOnceAndCostsNoQuota(t *testing.T) {
@@ -41,4 +44,26 @@ func TestABurstThatWasPaidEarlyCountsOnceAndCostsNoQuota(t *testing.T) {
 		}
 		wantUsed(t, n.Limiter, p.rule, ch.Key, paid)
 	})
+}
+
+func TestASuccessorDoesNotChargeAPaidBurstAgain(t *testing.T) {
+	now := start
+	old := newTestLimiter(t, Options{Clock: frozen(&now)})
+	limit := perHour(1000)
+	limit.Burst = &conf.Burst{Rate: 0.1, Size: 1}
+	rule := compile(t, "tenant", limit)
+	ch := Charge{Rule: rule, Key: old.KeyString(rule, "acme"), Cost: 1}
+	if !old.PayBurst(now, ch) {
+		t.Fatal("the first request cannot pay its burst")
+	}
+	next := successor(t, old.Limiter, Options{Clock: frozen(&now)})
+	for _, paid := range []bool{false, true} {
+		ch.BurstPaid = paid
+		response := must.Get(next.ServeForwarded(appendRequest(nil, []Charge{ch})))
+		var d Decision
+		must.Do(parseResponse(response, 1, &d))
+		if d.Admitted != paid {
+			t.Errorf("paid: %v, admitted: %v", paid, d.Admitted)
+		}
+	}
 }

@@ -20,7 +20,7 @@ type Charge struct {
 	// neither empty nor above the limit. An emergency bypass is the same: every charge of the request is in
 	// shadow mode.
 	Shadow bool
-	// BurstPaid says that [Limiter.PayBurst] has charged the burst. A successor process charges it again.
+	// BurstPaid says that [Limiter.PayBurst] has charged the burst.
 	BurstPaid bool
 	// Hold, unless it is zero, sets tokens aside for a request whose cost is known only afterwards. Cost is then the
 	// least that must be free, and what the burst is charged.

@@ -9,7 +9,7 @@ import (
 )
 
 // A request to the successor has the arguments of a Decide: the number of charges (1), and for each the length and
-// definition of its rule, key (16), cost and shadow (1). If a charge has a hold, there follow requestHolds (1), and for
+// definition of its rule, key (16), cost and mode (1). If a charge has a hold, there follow requestHolds (1), and for
 // each charge id, tokens and whole (1). The arguments of a Settle are one charge of cost 0, requestSettle (1), id and
 // cost. Older processes do not read these.
 func appendRequest(b []byte, charges []Charge) []byte {
@@ -17,7 +17,7 @@ func appendRequest(b []byte, charges []Charge) []byte {
 	for i := range charges {
 		c := &charges[i]
 		b = appendKey(appendRule(b, c.Rule), c.Key)
-		b = append(binary.AppendUvarint(b, uint64(max(0, c.Cost))), fields.Flag(c.Shadow))
+		b = append(binary.AppendUvarint(b, uint64(max(0, c.Cost))), modeOf(c))
 	}
 	if slices.ContainsFunc(charges, func(c Charge) bool { return c.Hold.ID != 0 }) {
 		b = append(b, requestHolds)
@@ -34,6 +34,23 @@ const (
 	requestSettle = 's'
 )
 
+// The modes of a charge. Versions up to 0.8 read modeBurstPaid as modeEnforced.
+const (
+	modeEnforced = iota
+	modeShadow
+	modeBurstPaid
+)
+
+func modeOf(c *Charge) byte {
+	switch {
+	case c.Shadow:
+		return modeShadow
+	case c.BurstPaid:
+		return modeBurstPaid
+	}
+	return modeEnforced
+}
+
 // ServeForwarded takes a decision for a connection of the predecessor: it is the other side of [Handover.Forward].
 func (l *Limiter) ServeForwarded(request []byte) ([]byte, error) {
 	r := reader{fields.Of(request)}
@@ -43,7 +60,10 @@ func (l *Limiter) ServeForwarded(request []byte) ([]byte, error) {
 		return nil, errFormat
 	}
 	for i := range charges[:n] {
-		charges[i] = Charge{Rule: l.readRule(&r), Key: r.key(), Cost: int64(r.Uvarint()), Shadow: r.Byte() == 1}
+		charges[i] = Charge{Rule: l.readRule(&r), Key: r.key(), Cost: int64(r.Uvarint())}
+		mode := r.Byte()
+		charges[i].Shadow = mode == modeShadow
+		charges[i].BurstPaid = mode == modeBurstPaid
 	}
 	var kind byte
 	if len(r.Rest()) > 0 {
