@@ -60,3 +60,23 @@ routes:
 		}
 	}
 }
+
+func TestConnectionsThatOneTenantCanHoldGetAdvice(t *testing.T) {
+	for settings, want := range map[string]bool{
+		"capacity: {per_tenant: 30}, max_connections: 30":  true,
+		"capacity: {per_tenant: 30}, max_connections: 31":  false,
+		"capacity: {per_tenant: 30}":                       false,
+		"capacity: {per_replica: 30}, max_connections: 20": false,
+	} {
+		text := "services: {s: {upstreams: [\"http://a\"], " + settings + "}}\n" +
+			"routes: [{path: /*, service: s, auth: none}]\n"
+		_, problems := Parse("f", []byte(text), nil)
+		got := false
+		for _, p := range problems {
+			got = got || p.Advisory && p.Path == "services.s.max_connections"
+		}
+		if got != want || problems.Err() != nil {
+			t.Errorf("%s: got %v, want advice: %v", settings, problems, want)
+		}
+	}
+}

@@ -171,11 +171,3 @@ func TestAnAbandonedCallEndsWhenAHealthyReplicaTakesOver(t *testing.T) {
 	<-next.status // it has the endpoints of the configuration that it began with
 	f.wantStatus(204, f.call("/api/x", nil, f.acme))
 }
-
-func TestAnAbandonedCallGivesUpItsConnectionInAFullPool(t *testing.T) {
-	f := newBulkheadFixture(t, "http", oneSlot+", max_connections: 1, timeout: {request: 1h}")
-	f.abandon(f.call("/api/slow", nil, f.acme))
-	other := f.call("/api/x", nil, f.as("globex", "standard"))
-	f.awaitSlots(0, 0)
-	f.wantStatus(200, other)
-}

@@ -51,30 +51,18 @@ func (s *abandonedSet) remove(a *Abandoned) {
 	s.count.Add(-1)
 }
 
-// abort cancels up to n calls.
-func (s *abandonedSet) abort(n int64) {
-	for call := range s.calls.Range {
-		if n == 0 {
-			return
-		}
-		call.(*Abandoned).Abort()
-		n--
-	}
-}
-
-// checkAbandoned cancels the abandoned calls that are in the way. If e gets no new requests, they only keep their
-// tenants from the other endpoints. If its pool is full, requests that still have a client need the connections. The
-// ticker calls it.
+// checkAbandoned cancels the abandoned calls if e gets no new requests. They then only keep their tenants from the
+// other endpoints. The ticker calls it.
 func (e *Endpoint) checkAbandoned() {
-	count := e.abandoned.count.Load()
-	if count == 0 {
+	if e.abandoned.count.Load() == 0 {
 		return
 	}
-	if owner := e.state.owner.Load(); owner == nil || owner.Find(e.ID(), nil) == nil {
-		e.abandoned.abort(count)
+	if owner := e.state.owner.Load(); owner != nil && owner.Find(e.ID(), nil) != nil {
 		return
 	}
-	e.abandoned.abort(e.pool.waiting.Load())
+	for call := range e.abandoned.calls.Range {
+		call.(*Abandoned).Abort()
+	}
 }
 
 // outlastsClient reports whether the call may become Abandoned. Servers of gRPC stop working on a cancelled call.
