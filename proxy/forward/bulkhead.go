@@ -61,6 +61,9 @@ func (x *Exchange) waitForOwnSlot() *reject.Rejection {
 		rej.Detail = "The service works on as many of your requests as it takes at once; try again when one has ended."
 		x.Record.Outcome = telemetry.OutcomeOwnQueue
 	}
+	if errors.Is(err, errQueueClosed) {
+		rej.Detail = "The gateway restarted while this request waited. The service has not seen it; send it again."
+	}
 	return rej
 }
 

@@ -13,9 +13,18 @@ var (
 	ErrOwnTooLong   = errors.New("none of the caller's own slots at the service was free in time")
 )
 
-// maxWaitingOfAddress bounds the queue of a caller without a tenant. Addresses are cheap and waiting requests take
-// memory, so all such callers together get only the MaxWaiting of one tenant.
-const maxWaitingOfAddress = MaxWaiting / 10
+// roomOfAddress bounds the queue of a caller without a tenant, by how many requests of such callers wait with this one.
+// Addresses are cheap and waiting requests take memory, so together they get only the MaxWaiting of one tenant. Its
+// second half is kept for short queues, such as that of a page.
+func roomOfAddress(together int64) int64 {
+	switch {
+	case together > MaxWaiting:
+		return 0
+	case together > MaxWaiting/2:
+		return 25
+	}
+	return MaxWaiting
+}
 
 // Bulkhead gives each caller places and a queue of its own at a service. Make it with NewBulkhead.
 type Bulkhead struct {
@@ -76,12 +85,8 @@ func (b *Bulkhead) TryEnter(who Caller, operation uint64) Slot {
 func (b *Bulkhead) Enter(ctx context.Context, who Caller, operation uint64, timeout time.Duration) (Slot, error) {
 	room := int64(MaxWaiting)
 	if who.Tenant == "" {
-		room = maxWaitingOfAddress
-		together := b.queuedOfAddresses.Add(1)
+		room = roomOfAddress(b.queuedOfAddresses.Add(1))
 		defer b.queuedOfAddresses.Add(-1)
-		if together > MaxWaiting {
-			room = 0
-		}
 	}
 	queued := b.queued.Take(who.Key, room)
 	if queued == nil {

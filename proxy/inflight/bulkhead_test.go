@@ -211,12 +211,15 @@ func TestAllAddressesTogetherQueueNoMoreThanOneTenant(t *testing.T) {
 				t.Fatalf("after those of %+v, %d requests wait, want %d", who, got, wantWaiting)
 			}
 		}
-		for i := range 12 {
-			flood(Caller{Key: uint64(i)}, min(1000, 100*(i+1)))
+		for _, waiting := range []int{150, 300, 450, 500, 500} {
+			flood(Caller{Key: 100}, waiting)
 		}
-		flood(Caller{Key: 20, Tenant: "acme"}, 1150)
+		for i := range 22 {
+			flood(Caller{Key: uint64(i)}, min(1000, 500+25*(i+1)))
+		}
+		flood(Caller{Key: 30, Tenant: "acme"}, 1150)
 		time.Sleep(time.Hour)
-		flood(Caller{Key: 21}, 100)
+		flood(Caller{Key: 31}, 150)
 	})
 }
 
