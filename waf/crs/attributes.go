@@ -67,7 +67,7 @@ func (in *inspection) contextOfAttribute(i int) int {
 	name := strings.ToLower(doc.attributeNames[i])
 	switch in.setting.meaningOf(name, doc.attributes[i]) {
 	case meansSecret:
-		if name != "value" { // in XML, that is the value of any element, also on the path of a login
+		if name != "key" && name != "value" { // any element may have these two, also on the path of a login
 			return inSecret
 		}
 	case meansQuery:

@@ -47,6 +47,7 @@ func TestAPasswordInAnAttributeIsOnlyCheckedForLog4j(t *testing.T) {
 	}
 	judge(t, postXML(`<a password="§" id="§"/>`, "java.lang.Runtime"), true)
 	judge(t, post("/login", typeXML, `<user value="java.lang.Runtime"/>`), true)
+	judge(t, post("/login", typeXML, `<entry key="java.lang.Runtime"/>`), true)
 	judge(t, post("/login", typeXML, `<password value="java.lang.Runtime"/>`), false)
 }
 
