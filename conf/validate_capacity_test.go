@@ -61,10 +61,10 @@ routes:
 	}
 }
 
-func TestConnectionsThatOneTenantCanHoldGetAdvice(t *testing.T) {
+func TestConnectionsThatFewTenantsCanHoldGetAdvice(t *testing.T) {
 	for settings, want := range map[string]bool{
-		"capacity: {per_tenant: 30}, max_connections: 30":  true,
-		"capacity: {per_tenant: 30}, max_connections: 31":  false,
+		"capacity: {per_tenant: 30}, max_connections: 89":  true,
+		"capacity: {per_tenant: 30}, max_connections: 90":  false,
 		"capacity: {per_tenant: 30}":                       false,
 		"capacity: {per_replica: 30}, max_connections: 20": false,
 	} {

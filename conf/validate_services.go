@@ -28,7 +28,7 @@ func (v *validator) services() {
 				"there are never more than %d connections, so never %d idle ones", s.MaxConns, s.MaxIdle)
 		}
 		v.capacity(path+".capacity", s.Capacity)
-		v.connectionsOfOneTenant(path, &s)
+		v.sharedConnections(path, &s)
 		v.openAPI(path+".openapi", s.OpenAPI)
 		if used != nil && !used[name] && !v.broken("routes") {
 			v.warnf(path, "name it in a route, or remove it", "no route uses this service")

@@ -23,7 +23,7 @@ func roomOfAddress(together int64) int64 {
 	case together > MaxWaiting/2:
 		return 25
 	}
-	return MaxWaiting
+	return MaxWaiting / 4 // one address alone does not fill the first half
 }
 
 // Bulkhead gives each caller places and a queue of its own at a service. Make it with NewBulkhead.

@@ -211,9 +211,10 @@ func TestAllAddressesTogetherQueueNoMoreThanOneTenant(t *testing.T) {
 				t.Fatalf("after those of %+v, %d requests wait, want %d", who, got, wantWaiting)
 			}
 		}
-		for _, waiting := range []int{150, 300, 450, 500, 500} {
-			flood(Caller{Key: 100}, waiting)
-		}
+		flood(Caller{Key: 100}, 150)
+		flood(Caller{Key: 100}, 250)
+		flood(Caller{Key: 101}, 400)
+		flood(Caller{Key: 102}, 500)
 		for i := range 22 {
 			flood(Caller{Key: uint64(i)}, min(1000, 500+25*(i+1)))
 		}
