@@ -65,6 +65,7 @@ type transport struct {
 
 	mu      sync.Mutex
 	current *http.Transport // nil: the next request makes one. Guarded by mu
+	files   fileStates      // from which current was made. Guarded by mu
 }
 
 // RoundTrip implements [http.RoundTripper].
@@ -83,14 +84,22 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, err
 }
 
+// connections returns the current connections, or new ones if the TLS files have changed.
 func (t *transport) connections() (*http.Transport, error) {
+	files := t.o.TLS.states()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.current != nil {
+	if t.current != nil && files == t.files {
 		return t.current, nil
 	}
 	conns, err := t.o.newTransport()
-	t.current = conns
+	if t.current != nil {
+		if err != nil { // the files may be half written
+			return t.current, nil
+		}
+		t.current.CloseIdleConnections()
+	}
+	t.current, t.files = conns, files
 	return conns, err
 }
 

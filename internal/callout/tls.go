@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/tls"
 	"fmt"
+	"os"
 
 	"sluice/internal/pemtext"
 	"sluice/internal/textfile"
@@ -18,7 +19,7 @@ type TLS struct {
 }
 
 // Config reads the files. The client certificate is read again for each handshake, because it may be renewed. A client
-// calls Config again after each failure, and so follows a new CA.
+// calls Config again after each failure and after each change of the files.
 func (t TLS) Config() (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.ServerName, InsecureSkipVerify: t.InsecureSkipVerify}
 	if t.CA != "" {
@@ -39,6 +40,21 @@ func (t TLS) Config() (*tls.Config, error) {
 		return nil, err
 	}
 	return config, nil
+}
+
+// fileStates changes when one of the files of a [TLS] is written or replaced.
+type fileStates [3]struct{ size, modifiedNS int64 }
+
+func (t TLS) states() (states fileStates) {
+	for i, name := range []string{t.CA, t.Cert, t.Key} {
+		if name == "" {
+			continue
+		}
+		if info, err := os.Stat(name); err == nil {
+			states[i].size, states[i].modifiedNS = info.Size(), info.ModTime().UnixNano()
+		}
+	}
+	return states
 }
 
 func (t TLS) certificate() (*tls.Certificate, error) {

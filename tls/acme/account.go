@@ -15,7 +15,6 @@ import (
 	"sluice/internal/backoff"
 	"sluice/internal/callout"
 	"sluice/telemetry"
-	"sluice/tls/tlsconfig"
 )
 
 const userAgent = "sluice"
@@ -178,13 +177,12 @@ func Check(settings conf.ACME) error {
 }
 
 func clientOf(settings conf.ACME) (*http.Client, error) {
-	config, err := tlsconfig.Client(conf.UpstreamTLS{CA: settings.CA}, "ca")
-	if err != nil {
+	files := callout.TLS{CA: settings.CA}
+	if _, err := files.Config(); err != nil {
 		return nil, err
 	}
-	config.ServerName = "" // that of each URL, because the directory may name other hosts
 	client := callout.NewClient(callout.Options{
-		TLSConfig: config, Conns: maxConcurrentOrders, Redirects: 10, MaxHeaderBytes: maxResponseBytes,
+		TLS: files, Conns: maxConcurrentOrders, Redirects: 10, MaxHeaderBytes: maxResponseBytes,
 	})
 	return &http.Client{
 		Transport: retryAfterTransport{client}, CheckRedirect: client.CheckRedirect, Timeout: 30 * time.Second,

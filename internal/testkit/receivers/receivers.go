@@ -57,6 +57,7 @@ var behaviours = []struct {
 	{"asks for a pause", false, asksForAPause},
 	{"loses its connections silently", false, losesConnections},
 	{"redirects", false, redirects},
+	{"is no longer trusted after an edit of the CA file", true, losesItsCA},
 	{"is gone", false, isGone},
 	{"has a private CA", true, hasAPrivateCA},
 	{"needs a client certificate", true, needsACertificate},
@@ -120,6 +121,15 @@ func hasAPrivateCA(t *testing.T, u *User, r *receiver) {
 		t.Errorf("without the CA: %v", err)
 	}
 	succeeds(t, u.Open(t, r.url, r.files))
+}
+
+func losesItsCA(t *testing.T, u *User, r *receiver) {
+	try := u.Open(t, r.url, r.files)
+	succeeds(t, try)
+	must.Do(os.Rename(testkit.WriteCertificates(t, t.TempDir(), "other").CA, r.files.CA))
+	if err := try(t.Context()); err == nil {
+		t.Error("the former CA is still trusted")
+	}
 }
 
 func needsACertificate(t *testing.T, u *User, r *receiver) {
