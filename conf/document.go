@@ -18,7 +18,7 @@ package conf
 //	empty     a list without items is an error, with this hint
 //	short     "true": a plain text in place of the mapping stands for this key
 //	lines     "true": the text may have several lines
-//	file      "true": the value names files; see [fileFinder]
+//	file      "true": the value names files, which a reload reads again; "start": only a new process reads them
 //	optout    the value that means the same as no value, and says that this is meant; see opt_out.go
 //	retired   "true": the setting has no effect. Files may have it, but the manual, hints and editors do not offer it
 type Document struct {
@@ -47,7 +47,7 @@ type Document struct {
 	// PEM files with your own CAs, read at the start. Outgoing connections trust them in addition to the system's CAs,
 	// unless they have their own ca setting. This covers issuers, ACME CAs, services, webhooks, mail servers, log
 	// receivers, Redis and the database. Absent: only the system's CAs.
-	TrustedCA OneOrMore `yaml:"trusted_ca" file:"true"`
+	TrustedCA OneOrMore `yaml:"trusted_ca" file:"start"`
 
 	// Quotas, or lists of limits, by tier name. Absent: standard, premium and enterprise at 1,000, 5,000 and 10,000
 	// requests an hour.

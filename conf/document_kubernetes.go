@@ -20,7 +20,7 @@ type Kubernetes struct {
 	TokenFile string `yaml:"token_file" file:"true"`
 
 	// PEM file with the CAs that verify the API server. Absent: the service account's CA.
-	CA string `yaml:"ca" file:"true"`
+	CA string `yaml:"ca" file:"start"`
 
 	// IP address on which the ports of Gateways are opened. Absent: every address.
 	Bind string `yaml:"bind"`

@@ -2,7 +2,7 @@ package conf
 
 // ReceiverTLS says how a receiver is verified, and which client certificate it gets.
 type ReceiverTLS struct {
-	// PEM file with the CAs to trust; read again after a failure. Absent: the system's, and trusted_ca.
+	// PEM file with the CAs to trust; reloaded when it changes. Absent: the system's, and trusted_ca.
 	CA string `yaml:"ca" file:"true"`
 
 	// Name to verify and to send as SNI. Absent: the address's host.

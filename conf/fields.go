@@ -23,7 +23,7 @@ type field struct {
 	or    []string // keys that may stand in place of a needed one
 	short bool
 	lines bool   // a text that may have several lines
-	file  bool   // the name of a file
+	file  string // not empty for the name of a file
 	empty string // the hint for a list without items; "": it may have none
 	min   string
 	max   string
@@ -85,7 +85,7 @@ func newField(owner reflect.Type, sf reflect.StructField, key string) field {
 		or:         strings.Split(tag("or"), "|"),
 		short:      tag("short") != "",
 		lines:      tag("lines") != "",
-		file:       tag("file") != "",
+		file:       tag("file"),
 		retired:    tag("retired") != "",
 		empty:      tag("empty"),
 		min:        tag("min"),

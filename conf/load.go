@@ -128,7 +128,7 @@ func parse(sources *Sources, data []byte, env func(string) (string, bool), find 
 		dec.value(root, reflect.ValueOf(d).Elem(), "", field{})
 		deriveDefaults(d)
 		if d.Store != nil {
-			d.Store.URL = findInURL(d.Store.URL, find)
+			d.Store.URL = findInURL(d.Store.URL, func(name string) string { return dec.nameFile("store.url", name, false) })
 		}
 		if whole { // otherwise every name that the missing file defines would be another error
 			validate(d, dec)

@@ -37,7 +37,7 @@ func TestAnUndeclaredSettingProtectsAndIsNotForPolicies(t *testing.T) {
 func TestNoSettingOfAPolicyNamesAFileOrAService(t *testing.T) {
 	var check func(path string, f field)
 	check = func(path string, f field) {
-		if f.file || f.key == "service" {
+		if f.file != "" || f.key == "service" {
 			t.Errorf("%s reaches outside the namespace of a policy", path)
 		}
 		for _, child := range fieldsOf(innermost(f.typ)) {

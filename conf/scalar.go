@@ -180,8 +180,8 @@ func (d *decoder) text(s scalarText, v reflect.Value, path string, f field) bool
 		d.at(d.pos(s.n), path, "unknown value "+s.shown(), hint)
 		return true
 	}
-	if f.file {
-		s.text = d.findFile(s.text)
+	if f.file != "" {
+		s.text = d.nameFile(path, s.text, f.file == "start")
 	}
 	v.SetString(asciiNames(f.key, s.text))
 	return true

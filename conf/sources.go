@@ -20,6 +20,8 @@ type Sources struct {
 	settings []string            // the files with settings, in the order of their use
 	lines    map[string][]string // of these files
 	patterns []filePattern
+	named    []NamedFile
+	rules    map[string]string            // see [Sources.PinRules]
 	sums     map[string][sha256.Size]byte // of every file that was asked for; zero when it could not be read
 }
 

@@ -54,6 +54,7 @@ type app struct {
 	version     string
 	started     time.Time
 	startConfig *conf.Document // the configuration at the start; some settings change only with the next start
+	startFiles  reload.Files   // the files that it names, at the start
 	log         *slog.Logger
 	level       *slog.LevelVar
 	token       conf.Secret
@@ -191,7 +192,9 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	if a.served, err = newServed(a, doc); err != nil {
 		return nil, err
 	}
+	a.startFiles = reload.ReadFiles(doc.Sources())
 	a.reloader = reload.New(reload.Options{
+		Files: a.startFiles, Reread: a.rereadFiles,
 		File: doc.File(), InForce: doc, Log: log, Apply: a.apply, NeedsUpgrade: a.needsUpgrade,
 		Warnings: a.warnings, Compiled: a.compileWarnings, Policies: a.gateway.RoutedPolicies,
 		Audit: func(ctx context.Context, e store.Entry) { a.policies.RecordFile(ctx, e) },

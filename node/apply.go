@@ -187,8 +187,9 @@ func (a *app) needsUpgrade(doc *conf.Document) (paths []string) {
 			paths = append(paths, path)
 		}
 	}
+	paths = append(paths, a.startFiles.NeedUpgrade()...)
 	slices.Sort(paths)
-	return paths
+	return slices.Compact(paths)
 }
 
 // usePasswords gives new connections the passwords of doc, unless these may belong to other servers or users.

@@ -19,8 +19,8 @@ import (
 const maxChanges = 50
 
 // describe returns what a new configuration changes, for the operator and for the audit log.
-func describe(was, now *conf.Document) (*configapi.Applied, *store.Entry) {
-	all := conf.Changes(was, now)
+func describe(was, now *conf.Document, edited []conf.NamedFile) (*configapi.Applied, *store.Entry) {
+	all := append(conf.Changes(was, now), changesOf(edited, now)...)
 	listed := append([]conf.Change{}, all[:min(len(all), maxChanges)]...)
 	applied := &configapi.Applied{Time: time.Now().UTC(), Changes: listed, More: len(all) - len(listed)}
 	before, after := map[string]string{}, map[string]string{}
@@ -28,7 +28,7 @@ func describe(was, now *conf.Document) (*configapi.Applied, *store.Entry) {
 		before[c.Path] = c.Old
 		after[c.Path] = c.New
 	}
-	members := map[string]any{"hash": now.Hash(), "changed": changedSections(was, now), "settings": after}
+	members := map[string]any{"hash": now.Hash(), "changed": changedSections(was, now, edited), "settings": after}
 	if applied.More > 0 {
 		members["more_settings"] = applied.More
 	}
@@ -56,7 +56,7 @@ func fileEntry(doc *conf.Document) *store.Entry {
 
 // changedSections returns the names of the sections that differ. When only secrets differ, it returns
 // "secrets".
-func changedSections(was, now *conf.Document) []string {
+func changedSections(was, now *conf.Document, edited []conf.NamedFile) []string {
 	sections := func(d *conf.Document) (all map[string]any) {
 		if text, err := conf.Effective(d); err != nil || yaml.Unmarshal(text, &all) != nil {
 			return nil
@@ -66,6 +66,9 @@ func changedSections(was, now *conf.Document) []string {
 	before, after := sections(was), sections(now)
 	names := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))
 	names = slices.DeleteFunc(names, func(name string) bool { return reflect.DeepEqual(before[name], after[name]) })
+	for _, file := range edited {
+		names = append(names, sectionOf(file.Setting))
+	}
 	if len(names) == 0 {
 		return []string{"secrets"}
 	}

@@ -113,7 +113,7 @@ func TestALossIsShownUntilItIsRepairedOrHasBeenSeen(t *testing.T) {
 	saved := func(routes string, want int) {
 		t.Helper()
 		save(t, r.o.File, withRoutes(routes))
-		r.reloadAndRecord(t.Context())
+		r.reloadAndRecord(t.Context(), false)
 		if got := r.State().Warnings; len(got) != want {
 			t.Fatalf("the state has the warnings %v, want %d", got, want)
 		}

@@ -39,6 +39,8 @@ type Reloader struct {
 	appliedAt time.Time     // when inForce was applied; zero: at the start
 	replaced  bool          // a successor has taken over and follows the file
 
+	filesInForce, filesRead Files // those that inForce and sources name
+
 	unreported *configapi.Applied // the last change, until Reload has returned it
 	moves      []move             // that policies have not followed
 	warnings   conf.Problems      // about inForce; the list is replaced, and never changed
@@ -52,6 +54,11 @@ type Options struct {
 	Apply   func(*conf.Document) conf.Problems // after an error, nothing was applied
 	Audit   func(context.Context, store.Entry) // nil: results are not recorded
 
+	// Files are those that InForce names, from before they were used.
+	Files Files
+	// Reread is called before Apply if such a file was edited, and returns warnings. It may be nil.
+	Reread func(*conf.Document) conf.Problems
+
 	// NeedsUpgrade returns the settings of a document that this process cannot apply. nil: there are none.
 	NeedsUpgrade func(*conf.Document) []string
 	// Warnings returns those about the configuration in force, such as its failing tests. nil: there are none.
@@ -64,7 +71,9 @@ type Options struct {
 
 // New returns a reloader. It reads the file for the first time when it runs.
 func New(o Options) *Reloader {
-	return &Reloader{o: o, inForce: o.InForce, sources: o.InForce.Sources(), lookupEnv: os.LookupEnv}
+	return &Reloader{
+		o: o, inForce: o.InForce, sources: o.InForce.Sources(), filesInForce: o.Files, lookupEnv: os.LookupEnv,
+	}
 }
 
 // Pause stops reloads until resume is called. resume(true) stops them for good, because another process
@@ -98,18 +107,21 @@ func (r *Reloader) load() (doc *conf.Document, problems, unfit conf.Problems) {
 	}
 	before := r.watch.State()
 	doc, r.sources, problems = conf.LoadSources(r.o.File, r.lookupEnv)
+	r.filesRead = ReadFiles(r.sources)
+	r.sources = r.sources.With(r.filesRead.rules)
 	after := r.watch.State()
 	if after != before && !after.Writing {
 		// The last event of a save can come late, even after an atomic one: a child of the writing process may have
 		// inherited the open file for a moment. The content is the same then.
 		_, again, _ := conf.LoadSources(r.o.File, r.lookupEnv)
-		if again.Digest() == r.sources.Digest() {
+		sameFiles := len(ReadFiles(again).editedSince(r.filesRead)) == 0
+		if sameFiles && again.With(r.filesRead.rules).Digest() == r.sources.Digest() {
 			before, after = after, r.watch.State()
 		}
 	}
 	r.watch.Replace(r.sources.Paths)
 	switch emptied := r.emptied(); {
-	case (after.Writing || after != before) && len(r.sources.Files()) > 1:
+	case (after.Writing || after != before) && len(r.sources.Files())+len(r.filesRead.rules) > 1:
 		unfit = because(r.o.File, "one of the files is still being written",
 			"they are applied when the writing process has closed it")
 	case after.Writing || after != before:
@@ -137,7 +149,7 @@ func (r *Reloader) emptied() string {
 
 // Reload applies the file on disk for an operator. It returns false when the file was refused.
 func (r *Reloader) Reload(ctx context.Context) (configapi.Reloaded, bool) {
-	result, ok := r.reloadAndRecord(ctx)
+	result, ok := r.reloadAndRecord(ctx, true)
 	if !ok {
 		return result, false
 	}
@@ -155,16 +167,17 @@ func (r *Reloader) Reload(ctx context.Context) (configapi.Reloaded, bool) {
 	return result, true
 }
 
-func (r *Reloader) reloadAndRecord(ctx context.Context) (configapi.Reloaded, bool) {
-	result, entry := r.reload()
+func (r *Reloader) reloadAndRecord(ctx context.Context, requested bool) (configapi.Reloaded, bool) {
+	result, entry := r.reload(requested)
 	if entry != nil && r.o.Audit != nil {
 		r.o.Audit(ctx, *entry)
 	}
 	return result, !result.Replaced && result.Problems.Err() == nil
 }
 
-// reload also returns the entry for the audit log, or nil if nothing has happened.
-func (r *Reloader) reload() (configapi.Reloaded, *store.Entry) {
+// reload also returns the entry for the audit log, or nil if nothing has happened. requested is true if an
+// operator has asked for it.
+func (r *Reloader) reload(requested bool) (configapi.Reloaded, *store.Entry) {
 	r.paused.Lock()
 	defer r.paused.Unlock()
 	r.mu.Lock()
@@ -176,7 +189,12 @@ func (r *Reloader) reload() (configapi.Reloaded, *store.Entry) {
 	if unusable != nil {
 		problems = unusable
 	}
-	if problems.Err() == nil && doc.Same(r.inForce) {
+	edited := r.filesRead.editedSince(r.filesInForce)
+	sameSettings := problems.Err() == nil && doc.Same(r.inForce)
+	if sameSettings && !requested {
+		problems = append(problems, r.filesRead.emptiedSince(r.filesInForce)...)
+	}
+	if sameSettings && len(edited) == 0 {
 		r.inForce, r.refusal = doc, nil // the settings may be in other files now
 		r.keepWarnings(problems, lossesOf(r.moves, doc, r.o.Policies))
 		return configapi.Reloaded{Hash: doc.Hash(), Problems: slices.Clone(r.warnings)}, nil
@@ -186,13 +204,13 @@ func (r *Reloader) reload() (configapi.Reloaded, *store.Entry) {
 	var lost losses
 	if problems.Err() == nil {
 		failure := doc.Step("compare", func() {
-			applied, entry = describe(r.inForce, doc)
+			applied, entry = describe(r.inForce, doc, edited)
 			lost = lossesOf(r.movesTo(doc), doc, r.o.Policies)
 		})
 		problems = append(problems, failure...)
 	}
 	if problems.Err() == nil {
-		result := r.o.Apply(doc)
+		result := r.apply(doc, edited)
 		if result.Err() == nil {
 			r.keepWarnings(problems, lost)
 			problems = r.warnings
@@ -206,6 +224,7 @@ func (r *Reloader) reload() (configapi.Reloaded, *store.Entry) {
 		return configapi.Reloaded{Hash: r.inForce.Hash(), Problems: problems}, rejectionEntry(r.inForce, err)
 	}
 	r.inForce = doc
+	r.filesInForce = r.filesRead
 	r.unreported = applied
 	r.refusal = nil
 	r.appliedAt = time.Now()
@@ -214,6 +233,18 @@ func (r *Reloader) reload() (configapi.Reloaded, *store.Entry) {
 		r.o.Log.Warn("configuration warning", telemetry.KeyPath, p.Path, "warning", p.Error())
 	}
 	return configapi.Reloaded{Hash: doc.Hash(), Changed: true, Problems: problems, Applied: applied}, entry
+}
+
+// apply applies doc and the edits of the files that it names.
+func (r *Reloader) apply(doc *conf.Document, edited []conf.NamedFile) conf.Problems {
+	var warnings conf.Problems
+	if len(edited) > 0 && r.o.Reread != nil {
+		failure := doc.Step("files", func() { warnings = r.o.Reread(doc) })
+		if failure != nil {
+			return failure
+		}
+	}
+	return append(r.o.Apply(doc), warnings...)
 }
 
 // movesTo returns the moves of a change to doc. Those of earlier changes count until Reload has returned them, because
@@ -308,7 +339,7 @@ func (r *Reloader) Run(ctx context.Context) error {
 // follow reloads when a file was saved with new content, or saved again after it was refused.
 func (r *Reloader) follow(ctx context.Context, watch *filewatch.Watcher) error {
 	warnedUnreadable, warnedWriting := false, false
-	r.reloadAndRecord(ctx) // the files may have changed since the start
+	r.reloadAndRecord(ctx, false) // the files may have changed since the start
 	polled := r.lastRead().Digest()
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
@@ -349,7 +380,7 @@ func (r *Reloader) follow(ctx context.Context, watch *filewatch.Watcher) error {
 		savedAfterRefusal := saved && r.Refused()
 		changed := now != read.Digest() && (saved || stable)
 		if savedAfterRefusal || changed {
-			r.reloadAndRecord(ctx)
+			r.reloadAndRecord(ctx, false)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"log/slog"
+	"maps"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -275,6 +276,24 @@ func (s *Store) Run(ctx context.Context) error {
 		}
 	}
 	return ctx.Err()
+}
+
+// Reread loads the files that have changed without waiting for the next poll, and returns [Store.Trouble].
+func (s *Store) Reread() error {
+	s.mu.Lock()
+	watched := maps.Clone(s.watched)
+	s.mu.Unlock()
+	for _, files := range watched {
+		switch files := files.reloader.(type) {
+		case *certs.Store:
+			files.Check()
+		case *certs.Clients:
+			files.Check()
+		case *certs.CAs:
+			files.Check()
+		}
+	}
+	return s.Trouble()
 }
 
 // Trouble returns which files are not in use or out of date, or nil.

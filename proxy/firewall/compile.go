@@ -23,7 +23,31 @@ type compiler struct {
 // Compile compiles a configuration without the operators' security rules. Rule sets take long to build, so it reuses
 // those of the live rules that are the same.
 func (f *Firewall) Compile(doc *conf.Document, live *Rules) (Rules, conf.Problems) {
-	return f.Recompile(doc, &Rules{gates: gatesFor(&doc.WAF.Engine, live.gates)}, nil, live)
+	base := Rules{gates: gatesFor(&doc.WAF.Engine, live.gates), files: doc.PinnedRules()}
+	if base.files == nil {
+		base.files, _ = crs.ReadFiles(doc.WAF.Rules)
+	}
+	rules, problems := f.Recompile(doc, &base, nil, live)
+	return rules, append(problems, rules.warnings(doc)...)
+}
+
+// warnings returns those about the operator's rules, each once.
+func (r *Rules) warnings(doc *conf.Document) (warnings conf.Problems) {
+	for _, key := range slices.Sorted(maps.Keys(r.byProfile)) {
+		if r.byProfile[key] == nil {
+			continue
+		}
+		for _, w := range r.byProfile[key].Warnings() {
+			p := conf.Problem{
+				Position: doc.Pos("waf.rules"), Path: "waf.rules", Severity: conf.SeverityWarning, Advisory: true,
+				Message: w.Message, Hint: w.Hint,
+			}
+			if !slices.Contains(warnings, p) {
+				warnings = append(warnings, p)
+			}
+		}
+	}
+	return warnings
 }
 
 // Recompile compiles a configuration again with the operators' security rules. before is an earlier result for the
@@ -53,6 +77,7 @@ func (f *Firewall) Extend(doc *conf.Document, live *Rules, rules []store.Securit
 func (f *Firewall) newCompiler(doc *conf.Document, before, live *Rules) *compiler {
 	c := &compiler{Firewall: f, doc: doc, live: live, out: Rules{
 		byFingerprint: map[string]*crs.RuleSet{}, byProfile: map[string]*crs.RuleSet{}, gates: before.gates,
+		files: before.files,
 	}}
 	maps.Copy(c.out.byFingerprint, before.byFingerprint)
 	maps.Copy(c.out.byProfile, before.byProfile)
@@ -180,7 +205,7 @@ func requestProfile(w *conf.WAF, paranoia int) crs.Profile {
 	return crs.Profile{Paranoia: paranoia, Web: w.Profile == "web", Second: w.Second, Rules: w.Rules}
 }
 
-// ruleSet returns the rule set of a profile, or nil after a problem. It reads the files of each profile once.
+// ruleSet returns the rule set of a profile, or nil after a problem.
 func (c *compiler) ruleSet(p crs.Profile) *crs.RuleSet {
 	set, known := c.out.byProfile[p.Key()]
 	if !known {
@@ -192,11 +217,8 @@ func (c *compiler) ruleSet(p crs.Profile) *crs.RuleSet {
 
 // loadRuleSet returns the live rule set if the profile and its files are the same, or else a new one.
 func (c *compiler) loadRuleSet(p crs.Profile) *crs.RuleSet {
-	fingerprint, err := p.Fingerprint()
-	if err != nil {
-		c.problem("waf.rules", err)
-		return nil
-	}
+	p.Files = c.out.files
+	fingerprint := p.Key() + p.Files.Digest()
 	set, known := c.out.byFingerprint[fingerprint]
 	if known {
 		return set

@@ -19,6 +19,7 @@ type Rules struct {
 	byFingerprint map[string]*crs.RuleSet // of their profiles, which covers the content of files
 	byProfile     map[string]*crs.RuleSet // the same rule sets, by the keys of their profiles
 	gates         *gates
+	files         crs.Files
 }
 
 type namedPolicies struct {

@@ -112,19 +112,15 @@ func amend(rules []*seclang.Rule, list []amendment, removed map[int]bool) string
 	return out.String()
 }
 
-// removalFromZero matches an action that removes a range of rules which begins at 0. For the engine, that is the id of
-// all markers. Without them the first skipAfter would skip all rules, so such a range begins at 1 instead.
-var removalFromZero = expression(`(?i)(ctl\s*:\s*'?ruleRemoveById=)0+-`)
-
-// textOf returns the text of an operator's directives in which all keep the numbers of their lines.
-func textOf(ds []seclang.Directive) string {
+// textOf returns the text of an operator's directives for the engine. markers has the names of markers to add, by the
+// directive that they follow.
+func textOf(ds []seclang.Directive, markers map[place]string) string {
 	var b strings.Builder
-	line := 1
 	for _, d := range ds {
-		for ; line < d.Line; line++ {
-			b.WriteByte('\n')
+		b.WriteString(withOwnPhrases(d.Raw) + "\n")
+		if name := markers[place{d.File, d.Line}]; name != "" {
+			b.WriteString("SecMarker " + name + "\n")
 		}
-		b.WriteString(removalFromZero().ReplaceAllString(d.Raw, "${1}1-"))
 	}
-	return b.String() + "\n"
+	return b.String()
 }

@@ -24,11 +24,14 @@ var preparedPatterns []byte
 
 // The engine compiles the expressions and lists of all rules when it is built, although it runs only those that the
 // prefilter cannot exclude. So the built-in rules, which are known to be valid, get operators that do what @rx and
-// @pmFromFile do, and compile when they first run. The operator's own rules keep those of the engine, which report
+// @pmFromFile do, and compile when they first run. The operator's own rules are compiled at once, to report
 // errors.
 var registerOperators = sync.OnceFunc(func() {
 	plugins.RegisterOperator("lazyRx", newLazyRx)
 	plugins.RegisterOperator("lazyPmFromFile", newLazyList)
+	plugins.RegisterOperator(ownPrefix+"pm", newOwnPhrases)
+	plugins.RegisterOperator(ownPrefix+"pmf", newOwnList)
+	plugins.RegisterOperator(ownPrefix+"pmFromFile", newOwnList)
 	plugins.RegisterOperator("detectSQLi", newLinearSQLi)
 	plugins.RegisterOperator(sqlOperator, func(plugintypes.OperatorOptions) (plugintypes.Operator, error) {
 		return sqlDetector{}, nil
@@ -109,10 +112,7 @@ type lazyList func() ahocorasick.AhoCorasick
 func newLazyList(o plugintypes.OperatorOptions) (plugintypes.Operator, error) {
 	text, err := fs.ReadFile(o.Root, "@owasp_crs/"+o.Arguments)
 	return lazyList(sync.OnceValue(func() ahocorasick.AhoCorasick {
-		builder := ahocorasick.NewAhoCorasickBuilder(ahocorasick.Opts{
-			AsciiCaseInsensitive: true, MatchKind: ahocorasick.LeftMostLongestMatch,
-		})
-		return builder.Build(prefilter.Phrases(text))
+		return automatonOf(prefilter.Phrases(text))
 	})), err
 }
 

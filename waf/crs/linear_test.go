@@ -29,7 +29,7 @@ func TestEachOperatorTakesLinearTime(t *testing.T) {
 	names := findInSource(t, engineModule, "internal/operators/*.go", `\tRegister\("(\w+)"`)
 	// These two only pass the value to a program or a name server.
 	names = slices.DeleteFunc(names, set("inspectFile rbl").has)
-	for _, name := range append(names, sqlOperator, "lazyRx", "lazyPmFromFile") {
+	for _, name := range append(names, sqlOperator, "lazyRx", "lazyPmFromFile", ownPrefix+"pm") {
 		t.Run(name, func(t *testing.T) {
 			units := plainUnits()
 			switch name {

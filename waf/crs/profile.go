@@ -2,10 +2,10 @@ package crs
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"embed"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"slices"
@@ -30,26 +30,13 @@ type Profile struct {
 	Web       bool     // the rule set's own defaults, made for web sites; otherwise those of contexts.go
 	Second    bool     // adds our own rules: rules/second.conf and rules/leaks.conf
 	Rules     []string // files with the operator's rules, in order
+	Files     Files    // the content of Rules and of their lists; nil: it is read from disk
 	Responses bool     // the rules for responses, not for requests
 }
 
-// Key identifies a profile.
+// Key identifies a profile, apart from the content of its files.
 func (p Profile) Key() string {
 	return fmt.Sprintf("%d %t %t %t %s", p.Paranoia, p.Web, p.Second, p.Responses, strings.Join(p.Rules, "\x00"))
-}
-
-// Fingerprint identifies the rules of a profile with the current content of the operator's files.
-func (p Profile) Fingerprint() (string, error) {
-	h := sha256.New()
-	fmt.Fprintf(h, "%q", p.Key())
-	for _, name := range p.Rules {
-		text, err := textfile.ReadUpTo(name, maxOwnFile)
-		if err != nil {
-			return "", fmt.Errorf("read rules: %w", err)
-		}
-		fmt.Fprintf(h, "%q", text)
-	}
-	return string(h.Sum(nil)), nil
 }
 
 // Additions for APIs to the Core Rule Set's defaults, which were made for web sites: methods, content types, and
@@ -124,6 +111,7 @@ type loaded struct {
 	removed    map[int]bool // rules, by id, that are known and do not run
 	amendments []amendment
 	own        ownBudget
+	warnings   []Warning
 }
 
 const setupFile, lastFile = "sluice/setup.conf", "sluice/last.conf"
@@ -160,6 +148,7 @@ func (p Profile) names(root rootFS) []string {
 // load reads all files of the profile.
 func (p Profile) load() (*loaded, error) {
 	l := &loaded{root: rootFS{setupFile: p.setup()}, removed: make(map[int]bool)}
+	maps.Copy(l.root, p.Files)
 	if !p.Web && !p.Responses {
 		l.root.keepProjects()
 		if p.Paranoia <= 2 {
@@ -203,13 +192,16 @@ func (p Profile) load() (*loaded, error) {
 			last = fmt.Appendf(last, "SecRuleRemoveById %d\n", r.ID)
 		}
 	}
+	confined := p.confine(l, byFile, places)
+	l.warnings = confined.warnings
 	rewritten := unsharedConditions(l.rules)
 	for name, ds := range byFile {
 		for i, d := range ds {
-			ds[i].Raw = cmp.Or(rewritten[place{d.File, d.Line}], d.Raw)
+			at := place{d.File, d.Line}
+			ds[i].Raw = cmp.Or(rewritten[at], confined.texts[at], d.Raw)
 		}
 		if slices.Contains(p.Rules, name) {
-			l.root[name] = textOf(ds)
+			l.root[name] = textOf(ds, confined.targets)
 		} else {
 			l.root[name] = p.forEngine(ds, places)
 		}
@@ -291,10 +283,12 @@ func (p Profile) findBadRule(l *loaded, err error) error {
 		}
 		root := rootFS{} // under the file's name, because lists are relative to it
 		for _, link := range r.Links() {
-			root[r.File] += link.Raw + "\n"
+			root[r.File] += withOwnPhrases(link.Raw) + "\n"
 		}
 		alone := coraza.NewWAFConfig().WithRootFS(root).WithDirectivesFromFile(r.File)
-		if _, err := coraza.NewWAF(alone); err != nil {
+		engine, err := coraza.NewWAF(alone)
+		closeEngine(engine)
+		if err != nil {
 			_, why, _ := strings.Cut(err.Error(), `the directive "secrule": `)
 			return fmt.Errorf("%s:%d: rule %d: %s", r.File, r.Line, r.ID, cmp.Or(why, err.Error()))
 		}

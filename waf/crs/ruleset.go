@@ -20,6 +20,7 @@ import (
 	"github.com/corazawaf/coraza/v3/types"
 
 	"sluice/internal/must"
+	"sluice/internal/step"
 	"sluice/waf/prefilter"
 	"sluice/waf/seclang"
 )
@@ -42,6 +43,7 @@ type RuleSet struct {
 	// textsOnly: no rule checks numbers in arrays, see flattenJSON.
 	textsOnly bool
 	bodyRules []Exception // see [RuleSet.BodyRules]
+	warnings  []Warning
 }
 
 // Rule describes a rule for findings and lists.
@@ -67,14 +69,22 @@ func NewRuleSet(p Profile) (*RuleSet, error) {
 func (p Profile) build(text *loaded) (_ *RuleSet, err error) {
 	e := &RuleSet{
 		rules: make(map[int]Rule), tags: make(map[string][]int), otherNames: sync.OnceValue(p.otherNames),
-		profile: p, byContext: p.views() != nil, textsOnly: !p.Web && len(p.Rules) == 0,
+		profile: p, byContext: p.views() != nil, textsOnly: !p.Web && len(p.Rules) == 0, warnings: text.warnings,
 	}
+	defer func() {
+		if err != nil {
+			e.Close()
+		}
+	}()
 	e.scans.New = func() any { return &inspection{e: e, scan: e.prefilter.NewScan()} }
 	var ids []int
 	var failed error
 	var building sync.WaitGroup
 	building.Go(func() {
-		ids, failed = e.buildEngine(text)
+		failed = step.Run("firewall rules", func() (err error) { // the caller cannot recover a panic of this goroutine
+			ids, err = e.buildEngine(text)
+			return err
+		})
 		for _, compile := range expressions {
 			compile()
 		}
@@ -253,6 +263,9 @@ func needsWholeBody(link *seclang.Rule) bool {
 var readByEngine = set("ARGS_COMBINED_SIZE FILES_COMBINED_SIZE FILES_SIZES FILES_TMP_CONTENT FILES_TMPNAMES " +
 	"FULL_REQUEST_LENGTH JSON REQUEST_XML ARGS_PATH")
 
+// Warnings returns those about the operator's rules.
+func (s *RuleSet) Warnings() []Warning { return s.warnings }
+
 // Unfiltered returns the rules for which the engine inspects every request.
 func (s *RuleSet) Unfiltered() []prefilter.Unfiltered { return s.prefilter.Unfiltered() }
 
@@ -285,9 +298,14 @@ func (s *RuleSet) Family(id int) string {
 
 // Close releases what the engine shares with others.
 func (s *RuleSet) Close() {
-	for _, w := range []coraza.WAF{s.waf, s.parser} {
-		if c, ok := w.(io.Closer); ok {
-			_ = c.Close() // releases cache entries; requests in progress keep theirs
-		}
+	closeEngine(s.waf)
+	closeEngine(s.parser)
+	forgetFreedAutomata()
+}
+
+// closeEngine releases the cache entries of an engine, which may be nil. Requests in progress keep theirs.
+func closeEngine(engine coraza.WAF) {
+	if c, ok := engine.(io.Closer); ok {
+		_ = c.Close()
 	}
 }

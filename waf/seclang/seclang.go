@@ -1,6 +1,7 @@
 package seclang
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -25,6 +26,8 @@ type Rule struct {
 	Op      Operator
 	Actions []Action
 	Chain   []*Rule // the chained rules, in order; only on the first
+
+	actionsAt int // where the actions begin in Raw
 }
 
 // Target is one variable that a rule checks or excludes.
@@ -142,6 +145,7 @@ func parseRule(d Directive) (*Rule, error) {
 		r.Op = parseOperator(strings.ReplaceAll(op, `\"`, `"`))
 		actions = strings.TrimLeft(rest, " ")
 	}
+	r.actionsAt = strings.LastIndex(d.Raw, actions)
 	r.Actions = parseActions(unquoted(actions, '"'))
 	if id, ok := r.Value("id"); ok {
 		n, err := strconv.Atoi(id)
@@ -244,29 +248,48 @@ func closing(s string) int {
 	return -1
 }
 
-// parseActions splits a list of actions at commas outside of single quotes.
 func parseActions(s string) []Action {
-	out := make([]Action, 0, strings.Count(s, ",")+1)
-	begin, inQuotes := 0, false
-	add := func(part string) {
-		name, value, _ := strings.Cut(part, ":")
-		name = strings.ToLower(strings.TrimSpace(name))
-		if name != "" {
-			out = append(out, Action{name, unquoted(strings.TrimSpace(value), '\'')})
+	parts := splitActions(s)
+	out := make([]Action, 0, len(parts))
+	for _, part := range parts {
+		if a := parseAction(part); a.Name != "" {
+			out = append(out, a)
 		}
 	}
+	return out
+}
+
+func parseAction(s string) Action {
+	name, value, _ := strings.Cut(s, ":")
+	return Action{strings.ToLower(strings.TrimSpace(name)), unquoted(strings.TrimSpace(value), '\'')}
+}
+
+// splitActions splits a list of actions at commas outside of single quotes.
+func splitActions(s string) []string {
+	out := make([]string, 0, strings.Count(s, ",")+1)
+	begin, inQuotes := 0, false
 	for i := 0; i < len(s); i++ {
 		switch {
 		case i > 0 && s[i-1] == '\\':
 		case s[i] == '\'':
 			inQuotes = !inQuotes
 		case s[i] == ',' && !inQuotes:
-			add(s[begin:i])
+			out = append(out, s[begin:i])
 			begin = i + 1
 		}
 	}
-	add(s[begin:])
-	return out
+	return append(out, s[begin:])
+}
+
+// WithActions returns Raw with other actions. replace returns the new text of an action, or "" if it stays.
+func (r *Rule) WithActions(replace func(Action) string) string {
+	head, tail := r.Raw[:r.actionsAt], r.Raw[r.actionsAt:]
+	list := unquoted(tail, '"')
+	parts := splitActions(list)
+	for i, part := range parts {
+		parts[i] = cmp.Or(replace(parseAction(part)), part)
+	}
+	return head + strings.Replace(tail, list, strings.Join(parts, ","), 1)
 }
 
 // Has reports whether the rule has an action of this name.

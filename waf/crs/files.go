@@ -1,0 +1,101 @@
+package crs
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"os"
+	"path"
+	"slices"
+
+	"sluice/internal/textfile"
+	"sluice/waf/seclang"
+)
+
+// Files has the operator's rule files, and the lists and schemas that their rules name, as they were at one moment. It
+// is immutable. A file that could not be read is left to [NewRuleSet], which reports the error.
+type Files map[string]string
+
+type fileReader struct {
+	texts Files
+	tried map[string]bool
+}
+
+// ReadFiles reads rule files and the files that their rules name. names also has those that are missing.
+func ReadFiles(ruleFiles []string) (_ Files, names []string) {
+	f := &fileReader{texts: Files{}, tried: map[string]bool{}}
+	var budget ownBudget
+	for _, name := range ruleFiles {
+		f.read(name)
+		directives, _ := seclang.Split(name, f.texts[name])
+		if budget.takeDirectives(name, len(directives)) != nil {
+			continue
+		}
+		rules, _ := seclang.Rules(directives)
+		for _, r := range rules {
+			for _, link := range r.Links() {
+				f.readFirst(placesOfFile(link))
+			}
+		}
+	}
+	return f.texts, slices.Sorted(maps.Keys(f.tried))
+}
+
+// read reports whether the file could be read. It leaves pipes and devices alone, because they may block.
+func (f *fileReader) read(name string) bool {
+	if f.tried[name] {
+		_, found := f.texts[name]
+		return found
+	}
+	f.tried[name] = true
+	info, err := os.Stat(name)
+	if err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	text, err := textfile.ReadUpTo(name, maxOwnFile)
+	if err != nil {
+		return false
+	}
+	f.texts[name] = string(text)
+	return true
+}
+
+func (f *fileReader) readFirst(names []string) {
+	for _, name := range names {
+		if f.read(name) {
+			return
+		}
+	}
+}
+
+// Digest identifies the names and the content of the files.
+func (f Files) Digest() string {
+	h := sha256.New()
+	for _, name := range slices.Sorted(maps.Keys(f)) {
+		fmt.Fprintf(h, "%q%d:%s", name, len(f[name]), f[name])
+	}
+	return string(h.Sum(nil))
+}
+
+// placesOfFile returns where the engine looks for the file that a condition names, in order.
+func placesOfFile(link *seclang.Rule) []string {
+	switch link.Op.Name {
+	case "validateSchema":
+		return []string{link.Op.Arg}
+	case "pmFromFile", "pmf", "ipMatchFromFile", "ipMatchF":
+		workingDir, _ := os.Getwd() // the engine reports the error
+		return placesIn([]string{path.Dir(link.File), workingDir}, link.Op.Arg)
+	}
+	return nil
+}
+
+// placesIn returns the path of a file in each of the folders, or only its name if that is absolute.
+func placesIn(folders []string, name string) (places []string) {
+	if path.IsAbs(name) {
+		return []string{name}
+	}
+	for _, folder := range folders {
+		places = append(places, path.Join(folder, name))
+	}
+	return places
+}
