@@ -21,7 +21,9 @@ func TestAnEditOfTheCAFileApplies(t *testing.T) {
 		t.Fatal("the server is trusted before the edit")
 	}
 	must.Do(os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600))
-	if _, err := client.Head(server.URL); err != nil {
-		t.Errorf("after the edit: %v", err)
+	response, err := client.Head(server.URL)
+	if err != nil {
+		t.Fatalf("after the edit: %v", err)
 	}
+	response.Body.Close()
 }
