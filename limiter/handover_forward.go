@@ -82,7 +82,8 @@ func (l *Limiter) ServeForwarded(request []byte) ([]byte, error) {
 	if r.Bad() {
 		return nil, errFormat
 	}
-	// A predecessor that waits for two seconds takes this process for dead. It asks again instead: see Handover.decide.
+	// The predecessor's other requests wait behind this one, and versions up to 0.8 take this process for dead after two
+	// seconds. So the wait is brief, and the predecessor asks again: see Handover.decide.
 	d := Decision{waited: waitTime{brief: true}}
 	if kind == requestSettle {
 		l.Settle(l.clock(), &charges[0], cost)

@@ -249,9 +249,8 @@ func (c *Chain) ServePredecessor(
 		case msgRequest:
 			var text []byte
 			text, err = handle(content)
-			if err == nil {
-				err = c.wire.send(msgResponse, text)
-			}
+			// After an error, the response is empty. Without one, the predecessor could send no further request.
+			err = errors.Join(err, c.wire.send(msgResponse, text))
 		case msgStreams:
 			var n map[string]int
 			err = json.Unmarshal(content, &n)

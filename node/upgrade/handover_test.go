@@ -317,22 +317,6 @@ func TestTheSuccessorRespondsWhileThePredecessorDrains(t *testing.T) {
 	}
 }
 
-func TestASuccessorThatDoesNotRespondIsGivenUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		ours, peerEnd := net.Pipe()
-		defer peerEnd.Close()
-		s := newSuccessor(nil, &wire{conn: ours}, nil)
-		go s.listen()
-		go io.Copy(io.Discard, peerEnd) // ends with the pipe
-		if _, err := s.ask([]byte("?")); !errors.Is(err, errNoResponse) {
-			t.Errorf("err = %v", err)
-		}
-		if _, err := s.ask([]byte("?")); err == nil {
-			t.Error("the next request got a response")
-		}
-	})
-}
-
 // TestProcessStaysUntilItsSuccessorServes: a service manager would take the end of the process for the end
 // of the service.
 func TestProcessStaysUntilItsSuccessorServes(t *testing.T) {
@@ -343,7 +327,7 @@ func TestProcessStaysUntilItsSuccessorServes(t *testing.T) {
 	}{
 		{"serves", func(other *wire) { (&Chain{wire: other}).ReportServing() }, time.Second},
 		{"has ended", func(other *wire) { other.conn.Close() }, time.Second},
-		{"never reports it", func(*wire) {}, servesTimeout},
+		{"never reports it", func(*wire) {}, 8 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -31,7 +31,8 @@ type Successor struct {
 	wire     *wire
 	done     chan struct{} // closed when handOver has returned
 
-	askMu     sync.Mutex  // one request at a time
+	askMu     sync.Mutex  // allows one request at a time, and guards overdue
+	overdue   chan reply  // receives the result of a request that has timed out; nil: there is none
 	responses chan []byte // closed when the successor can send no more responses
 
 	serving chan struct{} // closed when the successor serves, or the connection to it has ended
@@ -47,7 +48,7 @@ type Successor struct {
 func newSuccessor(u *Upgrader, w *wire, parts []Part) *Successor {
 	return &Successor{
 		upgrader: u, parts: parts, wire: w,
-		done: make(chan struct{}), responses: make(chan []byte), serving: make(chan struct{}),
+		done: make(chan struct{}), responses: make(chan []byte, 1), serving: make(chan struct{}),
 	}
 }
 
@@ -243,11 +244,7 @@ func (s *Successor) listen() {
 		}
 		switch kind {
 		case msgResponse:
-			select {
-			case s.responses <- content:
-			case <-time.After(askTimeout): // nobody waits for it: a request that timed out closes the wire
-				return
-			}
+			s.responses <- content
 		case msgServes:
 			serves()
 		case msgEnd:
@@ -260,15 +257,11 @@ func (s *Successor) listen() {
 	}
 }
 
-// servesTimeout bounds how long a process that has finished waits for its successor to report that it
-// serves. That takes milliseconds.
-const servesTimeout = 2 * time.Second
-
 // AwaitServing waits until the successor serves, and then closes the connection to it. Until then, the supervisor of
 // the gateway knows only this process: it would take its end for the end of the service, and sends its signals here.
 func (s *Successor) AwaitServing(signals <-chan os.Signal, handle func(os.Signal)) {
 	defer s.wire.conn.Close()
-	timeout := time.After(servesTimeout)
+	timeout := time.After(stallTimeout)
 	for {
 		select {
 		case <-s.serving:
@@ -309,34 +302,6 @@ func (s *Successor) AwaitCrash(ctx context.Context, pidFile string) bool {
 	return false
 }
 
-// askTimeout bounds a request: the successor responds in microseconds unless it has ended.
-const askTimeout = 2 * time.Second
-
-var errNoResponse = errors.New("the successor does not respond")
-
-// ask sends a request and waits for its response. It sends one request at a time. They are few, because
-// only connections that are being closed cause them.
-func (s *Successor) ask(request []byte) ([]byte, error) {
-	s.askMu.Lock()
-	defer s.askMu.Unlock()
-	if err := s.wire.conn.SetWriteDeadline(time.Now().Add(askTimeout)); err != nil {
-		return nil, err
-	}
-	if err := s.wire.send(msgRequest, request); err != nil {
-		return nil, err
-	}
-	select {
-	case response, ok := <-s.responses:
-		if !ok {
-			return nil, errNoResponse
-		}
-		return response, s.wire.conn.SetWriteDeadline(time.Time{})
-	case <-time.After(askTimeout):
-		s.wire.conn.Close() // a late response must not be taken for that of the next request
-		return nil, errNoResponse
-	}
-}
-
 // abort makes this process continue.
 func (s *Successor) abort() error {
 	var errs []error
@@ -350,6 +315,8 @@ func (s *Successor) abort() error {
 
 // ReportStreams reports this process's remaining streams to the successor until ctx ends.
 func (s *Successor) ReportStreams(ctx context.Context) {
+	// If the successor hangs, the socket fills up. That must not keep this process from ending.
+	defer context.AfterFunc(ctx, func() { _ = s.wire.conn.SetWriteDeadline(time.Now().Add(stallTimeout)) })()
 	for range wait.Poll(ctx, 500*time.Millisecond) {
 		if err := s.wire.sendJSON(msgStreams, s.upgrader.o.Streams()); err != nil {
 			s.upgrader.o.Log.Debug("the remaining streams cannot be reported to the successor", telemetry.KeyError, err)
