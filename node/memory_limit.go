@@ -82,12 +82,18 @@ const sharePoll = 10 * time.Millisecond
 
 // shareWith lowers the soft limit by the memory of the other process of an upgrade, until that has ended or ctx ends.
 // The budget for requests and load shedding follow it. overflow is called while the two have no room together.
+//
+// A GOMEMLIMIT below the default may stand for a hard limit that this process cannot see. So the two keep their garbage
+// small while they exceed it together. That is too uncertain a reason to shed load or to give the upgrade up.
 func (l memoryLimit) shareWith(ctx context.Context, pid int, overflow func(error)) {
 	if l.hard == 0 {
 		return
 	}
 	defer debug.SetMemoryLimit(l.soft)
 	together := max(l.soft, int64(float64(l.hard)*memoryShare))
+	belowDefault := l.soft < together
+	var tight gcHold
+	defer tight.set(false)
 	for range wait.Ticks(ctx, sharePoll) {
 		other, runs := resources.MemoryUsedBy(pid)
 		if !runs || other == 0 { // a process that has ended has no memory, even before it is reaped
@@ -99,6 +105,7 @@ func (l memoryLimit) shareWith(ctx context.Context, pid int, overflow func(error
 			debug.SetMemoryLimit(limit)
 		}
 		own, _ := resources.MemoryUsed()
+		tight.set(belowDefault && int64(own+other) > l.soft)
 		if err := l.checkBoth(int64(other), int64(own)); err != nil {
 			overflow(err)
 		}
@@ -132,17 +139,16 @@ func (l memoryLimit) shareWithPredecessor(ctx context.Context, chain *upgrade.Ch
 	return nil
 }
 
-// tightGCPercent lets the heap grow by a tenth between two garbage collections, where the default lets it double.
-const tightGCPercent = 10
-
 // makeRoom returns this process's garbage to the system and keeps it small, if a successor may need the room.
 func (l memoryLimit) makeRoom() (undo func()) {
-	if used, _ := resources.MemoryUsed(); l.hard == 0 || int64(used) < l.hard/4 {
+	used, _ := resources.MemoryUsed()
+	if l.hard == 0 || int64(used) < min(l.hard/4, l.soft/3) {
 		return func() {}
 	}
-	usual := debug.SetGCPercent(tightGCPercent)
+	var tight gcHold
+	tight.set(true)
 	debug.FreeOSMemory()
-	return func() { debug.SetGCPercent(usual) }
+	return func() { tight.set(false) }
 }
 
 // prepareUpgrade implements [upgrade.Options].Pause.
