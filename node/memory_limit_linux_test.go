@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"os"
-	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"testing"
@@ -37,7 +36,6 @@ func TestAnUpgradeKeepsGarbageSmallIfTwoProcessesExceedGOMEMLIMIT(t *testing.T) 
 	useDefaultCollector(t)
 	for processesThatFit, want := range map[int64]uint64{1: 10, 20: 100} {
 		synctest.Test(t, func(t *testing.T) {
-			runtime.GC()
 			debug.FreeOSMemory()
 			used, _ := resources.MemoryUsed()
 			l := memoryLimit{hard: 1 << 40, soft: processesThatFit * int64(used)}

@@ -156,6 +156,9 @@ func (d *Document) operations(yield func(operation) bool) {
 // CheckQuery rejects query parameters that the operation does not have. If they were ignored, a
 // misspelt filter would return everything, and a misspelt dry_run would make the change.
 func (c *Call) CheckQuery() error {
+	if c.R.URL.RawQuery == "" { // the call before an upgrade must not build the document, which takes several MiB
+		return nil
+	}
 	var faults Faults
 	d, given := c.env.Document(), c.R.URL.Query()
 	types := map[string]string{}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"net/http/httptest"
 	"strings"
 	"testing"
 )
@@ -36,4 +37,16 @@ func (d *Document) hasParameter(o operation, name string) bool {
 		}
 	}
 	return false
+}
+
+func TestACallWithoutParametersDoesNotBuildTheDocument(t *testing.T) {
+	built := false
+	env := &Env{Document: func() *Document {
+		built = true
+		return AdminDocument()
+	}}
+	c := &Call{R: httptest.NewRequest("GET", "/api/v1/cluster/nodes", nil), env: env}
+	if err := c.CheckQuery(); err != nil || built {
+		t.Errorf("got the error %v, and the document is built: %t; want neither", err, built)
+	}
 }
