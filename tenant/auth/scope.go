@@ -12,22 +12,41 @@ var scopeClaims = []string{"scope", "scp"}
 // thirdPartyPrefix begins the ids of Auth0's third-party clients.
 const thirdPartyPrefix = "tpc_"
 
-// isOfThirdParty reports whether a token was issued to a client that may do only what its user has consented to.
-func isOfThirdParty(claims map[string]any) bool {
+// urlPrefix begins the ids of those that were registered from a Client ID Metadata Document. Keycloak's own clients can
+// have such ids too, and their roles are never among the scopes.
+const urlPrefix = "https://"
+
+// holdToConsent removes the permissions that the user has not granted to a third-party client. It returns the claims
+// without them.
+func (id *Identity) holdToConsent(claims map[string]any, permissionClaims []string) map[string]any {
+	switch {
+	case clientHasPrefix(claims, thirdPartyPrefix):
+		id.Permissions, id.outsideScope = splitByScope(id.Permissions, id.Scopes)
+		return claimsWithinScope(claims, permissionClaims, id.Scopes)
+	case clientHasPrefix(claims, urlPrefix):
+		granted := claimsWithinScope(claims, nil, id.Scopes) // only Auth0's claim
+		id.Permissions, id.outsideScope = splitByScope(id.Permissions, permissionsOf(granted, permissionClaims))
+		return granted
+	}
+	return claims
+}
+
+func clientHasPrefix(claims map[string]any, prefix string) bool {
 	party, _ := claims["azp"].(string)
 	client, _ := claims["client_id"].(string)
-	return strings.HasPrefix(party, thirdPartyPrefix) || strings.HasPrefix(client, thirdPartyPrefix)
+	return strings.HasPrefix(party, prefix) || strings.HasPrefix(client, prefix)
 }
 
 // WithinScope returns the identity of a bearer token with only the permissions that are also among its scopes. Auth0
 // lists all permissions of the user, whichever of them the user has granted to the client. Other credentials stay as
 // they are.
 func (v *Verifier) WithinScope(id *Identity) *Identity {
-	if id == nil || id.Method != MethodJWT || id.outsideScope != nil {
+	if id == nil || id.Method != MethodJWT {
 		return id
 	}
 	granted := *id
 	granted.Permissions, granted.outsideScope = splitByScope(id.Permissions, id.Scopes)
+	granted.outsideScope = append(granted.outsideScope, id.outsideScope...)
 	granted.SuperAdmin = id.SuperAdmin && granted.Has(v.settings.superAdmin)
 	return &granted
 }

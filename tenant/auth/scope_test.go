@@ -24,6 +24,8 @@ func TestOnlyThirdPartiesAreHeldToTheirScope(t *testing.T) {
 		{map[string]any{"client_id": "tpc_a", "scope": "write"}, []string{"write"}},
 		{map[string]any{"azp": "tpc_a", "scope": nil}, nil},
 		{map[string]any{"azp": "tpc_a", "scope": "root read write"}, all},
+		{map[string]any{"azp": "https://a.example/client.json", "scope": "read delete"}, []string{"read"}},
+		{map[string]any{"client_id": "https://a.example/client.json", "scope": nil}, nil},
 		{map[string]any{"azp": "own_tpc_a", "scope": "read"}, all},
 	} {
 		token := f.token(t, issuer.Claims{Permissions: all, Extra: c.claims})
@@ -38,5 +40,15 @@ func TestOnlyThirdPartiesAreHeldToTheirScope(t *testing.T) {
 				t.Errorf("%s with %v: got %q, want %q", use, c.claims, got, want)
 			}
 		}
+	}
+}
+
+func TestAClientWithAURLKeepsItsRolesUnlessTheScopeIsRequired(t *testing.T) {
+	claims := map[string]any{"azp": "https://a.example", "permissions": []any{"read", "write"}, "roles": []any{"staff"}}
+	id := &Identity{Method: MethodJWT, Permissions: []string{"read", "write", "staff"}, Scopes: []string{"read"}}
+	claims = id.holdToConsent(claims, []string{"permissions", "roles"})
+	got := fmt.Sprint(id.Permissions, claims["roles"], new(Verifier).WithinScope(id).Permissions)
+	if want := "[read staff] [staff] [read]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -141,10 +141,7 @@ func (v *Verifier) identityOf(claims jwt.MapClaims, is *trustedIssuer, now time.
 	id.Client = machineClient(claims, id.Subject)
 	id.Permissions = permissionsOf(claims, is.permissionClaims)
 	id.Scopes = permissionsOf(claims, scopeClaims)
-	if isOfThirdParty(claims) {
-		id.Permissions, id.outsideScope = splitByScope(id.Permissions, id.Scopes)
-		claims = claimsWithinScope(claims, is.permissionClaims, id.Scopes)
-	}
+	claims = id.holdToConsent(claims, is.permissionClaims)
 	expires, err := claims.GetExpirationTime()
 	if err != nil || expires == nil {
 		panic("BUG: a token without exp passed the validator")
