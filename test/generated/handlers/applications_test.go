@@ -19,6 +19,7 @@ const (
 	rooted       variant = "rooted"        // It has root_path="/api".
 	deeplyRooted variant = "deeply_rooted" // It has root_path="/prod/api".
 	told         variant = "told"          // It takes its root from X-Forwarded-Prefix.
+	unnamed      variant = "unnamed"       // It has root_path="/api" and root_path_in_servers=False.
 	mounted      variant = "mounted"       // It is mounted at /v1 of another application.
 )
 
@@ -38,7 +39,7 @@ type stack struct {
 	variants  []variant
 }
 
-var allVariants = []variant{plain, rooted, deeplyRooted, told, mounted}
+var allVariants = []variant{plain, rooted, deeplyRooted, told, unnamed, mounted}
 
 var shortStacks = []stack{
 	{"fastapi", "uvicorn", uvicorn, allVariants}, // It chooses httptools, which the pinned environments have.

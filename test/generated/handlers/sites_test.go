@@ -49,6 +49,9 @@ var layouts = []*layout{{
 	name: "strip", variants: []variant{plain, rooted, told},
 	prefix: "/api", forward: strip("/api"),
 }, {
+	name: "strip, with a document that names no root", variants: []variant{plain, told, unnamed},
+	prefix: "/api", forward: strip("/api"), document: true,
+}, {
 	name: "strip, as in the README", variants: []variant{plain, rooted, told},
 	prefix: "/api", forward: strip("/api"), closed: true, extra: "path: /public/*, service: SERVICE, auth: none",
 }, {

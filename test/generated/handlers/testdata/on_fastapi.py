@@ -34,8 +34,8 @@ async def dashboard(request: Request):
     return request.scope["witness"].dashboard(request.headers.get("host", ""))
 
 
-def build(root_path=""):
-    app = FastAPI(root_path=root_path)
+def build(root_path="", **options):
+    app = FastAPI(root_path=root_path, **options)
     app.get("/public/files/{name:path}")(page("file"))
     app.post("/public/feedback")(page("feedback"))
     app.post("/public/uploads/{name:path}")(upload)
@@ -51,6 +51,9 @@ def build(root_path=""):
     app.post("/login")(page("login"))
     app.get("/reports")(reports)
     app.get("/dashboard")(dashboard)
+    # The document lists these paths even if /api is the root, although /api/admin/users then runs another handler.
+    app.get("/api/{name}")(page("namesake"))
+    app.get("/api/{name}/{part}")(page("namesake"))
 
     internal = FastAPI()
     internal.get("/keys")(page("keys"))
@@ -79,4 +82,5 @@ plain = around_asgi(build())
 rooted = around_asgi(build("/api"))
 deeply_rooted = around_asgi(build("/prod/api"))
 told = around_asgi(with_forwarded_root(build()))
+unnamed = around_asgi(build("/api", root_path_in_servers=False))
 mounted = around_asgi(below("/v1", build()))
