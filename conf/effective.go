@@ -24,13 +24,15 @@ import (
 
 // Effective returns d as YAML. Every default is filled in and marked, and every secret is redacted. Except for
 // the secrets, it is a configuration with the same meaning.
-func Effective(d *Document) ([]byte, error) { return marshal(encoder{doc: d, redact: true}.tree()) }
+func Effective(d *Document) ([]byte, error) {
+	return marshal(encoder{doc: d, printed: true, redact: true}.tree())
+}
 
 // Public is [Effective] for operators who may not read the files. It also redacts the plain texts that routes and
 // authorizers send to services, because nobody can tell which of them are credentials, and the credentials that
 // routes expect in headers.
 func Public(d *Document) ([]byte, error) {
-	return marshal(encoder{doc: d, redact: true, public: true}.tree())
+	return marshal(encoder{doc: d, printed: true, redact: true, public: true}.tree())
 }
 
 // Part returns v, a [Document] or a part of one such as a [Route], as YAML. It has only the values that are not zero,
@@ -100,10 +102,11 @@ func (d *Document) withoutNode() *Document {
 
 // encoder turns a document back into YAML.
 type encoder struct {
-	doc    *Document
-	redact bool
-	public bool // redacts more: see Public
-	sparse bool // leaves out every zero value, and so the defaults
+	doc     *Document
+	printed bool // the result must load again; the hash keeps the form that released versions give it
+	redact  bool
+	public  bool // redacts more: see Public
+	sparse  bool // leaves out every zero value, and so the defaults
 
 	concealer *strings.Replacer // puts the names of variables into texts; nil: they have the values
 }
@@ -118,6 +121,9 @@ func (e encoder) section(v reflect.Value, path string) *yaml.Node {
 	for _, f := range fieldsOf(v.Type()) {
 		fv := v.FieldByIndex(f.index)
 		at := keyPath(path, f.key)
+		if e.printed && isInapplicable(v, f) {
+			continue
+		}
 		besideList := v.Type() == tierType && f.key != "limits" && v.FieldByName("Limits").Len() > 0
 		if (e.omits(f, fv) && !isSizeOfLimit(v, f)) || besideList {
 			n.Content = append(n.Content, e.optOut(at, f)...)
@@ -136,6 +142,18 @@ func (e encoder) section(v reflect.Value, path string) *yaml.Node {
 	return n
 }
 
+// isInapplicable reports whether the other settings of the section v forbid f, even with its default.
+func isInapplicable(v reflect.Value, f field) bool {
+	switch {
+	case v.Type() == routeType && slices.Contains(serviceKeys, f.key):
+		rt := v.Interface().(Route)
+		return rt.respondsItself()
+	case v.Type() == reflect.TypeFor[UsageExport]() && f.key == "value":
+		return v.Interface().(UsageExport).Type != "stripe"
+	}
+	return false
+}
+
 // isSizeOfLimit reports whether f is the size of a tier's limit v, which must be written even if it is 0.
 func isSizeOfLimit(v reflect.Value, f field) bool {
 	if v.Type() != reflect.TypeFor[TierLimit]() {
@@ -149,6 +167,9 @@ func isSizeOfLimit(v reflect.Value, f field) bool {
 func (e encoder) omits(f field, v reflect.Value) bool {
 	if e.sparse || v.Kind() == reflect.Pointer {
 		return v.IsZero()
+	}
+	if e.printed && f.owner == "CORS" && f.key == "origins" { // it is required, and may be empty
+		return false
 	}
 	return f.preset == nil && empty(v)
 }

@@ -36,10 +36,14 @@ func (v *validator) responder(path string, rt *Route) {
 	}
 }
 
+// serviceKeys are the settings of a route that only matter to a service.
+var serviceKeys = []string{
+	"service_for", "strip", "rewrite_response", "timeout", "retry", "split", "set_headers", "request", "response",
+}
+
 // withoutService reports settings that only matter to a service.
 func (v *validator) withoutService(path string) {
-	for _, key := range []string{"service_for", "strip", "rewrite_response", "timeout", "retry", "split", "set_headers",
-		"request", "response"} {
+	for _, key := range serviceKeys {
 		if v.given(path + "." + key) {
 			v.errorf(path+"."+key, "remove it, or write service", "no service gets the requests of this route")
 		}
