@@ -100,9 +100,11 @@ func (v *validator) sameRequests() {
 }
 
 // routeAt returns the path of route i with its line, for a message about the setting at from.
-func (v *validator) routeAt(i int, from string) string {
+func (v *validator) routeAt(i int, from string) string { return v.doc.routeAt(i, from) }
+
+func (d *Document) routeAt(i int, from string) string {
 	path := indexPath("routes", i)
-	return path + " in " + v.doc.Pos(path+".path").from(v.doc.Pos(from))
+	return path + " in " + d.Pos(path+".path").from(d.Pos(from))
 }
 
 // OrAny returns the words of a condition, or the one word "" for a condition without any, which everything meets.

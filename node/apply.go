@@ -82,9 +82,10 @@ func (a *app) reportTests(results conf.Problems, failures configtest.Failures) {
 // warnings returns what an operator who reloads must know about the configuration in force.
 func (a *app) warnings() conf.Problems {
 	tiers := a.gateway.TierWarnings()
+	roots := a.gateway.OpenedByRoots(a.reloader.InForce())
 	a.served.mu.Lock()
 	defer a.served.mu.Unlock()
-	return slices.Concat(tiers, a.served.tested)
+	return slices.Concat(tiers, roots, a.served.tested)
 }
 
 // compileWarnings returns the warnings from compiling the configuration in force.

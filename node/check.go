@@ -58,6 +58,7 @@ func Check(doc *conf.Document) conf.Problems {
 	if compiled != nil {
 		tested, _ := configtest.New(compiled).Run(nil)
 		problems = append(problems, tested...)
+		problems = append(problems, compiled.ClosedByRoots()...)
 	} else if len(doc.Tests) > 0 {
 		notRun := warning(doc, "tests", "they run only when the rest of the file compiles", "")
 		notRun.Advisory = true

@@ -25,6 +25,7 @@ func (a *app) watchTrouble(ctx context.Context) error {
 	liveMemory := task.Start(a.gateway.Memory().Watch) // it checks more often, and sheds load
 	var lost droppedLines
 	var overload overloadWatch
+	var roots rootWatch
 	var memory cachedMemoryLimit
 	for range wait.Poll(ctx, troubleInterval) {
 		a.health.Degrade("configuration", a.reloader.Trouble())
@@ -40,6 +41,7 @@ func (a *app) watchTrouble(ctx context.Context) error {
 		a.health.Degrade("authorizers", a.gateway.AuthorizerTrouble(time.Now()))
 		a.health.Degrade("refunds", a.gateway.RefundTrouble(time.Now()))
 		a.health.Degrade("validation", a.gateway.ValidationTrouble())
+		a.health.Degrade("routes", roots.update(a.gateway.OpenedByRoots(a.reloader.InForce()), a.log))
 		a.health.Degrade("geoip", a.gateway.GeoIPTrouble())
 		a.health.Degrade("firewall", a.gateway.FirewallTrouble())
 		a.health.Degrade("policies", a.gateway.PolicyTrouble())

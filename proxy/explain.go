@@ -63,6 +63,9 @@ func (req *request) trace() trace.Request {
 	if req.decision != nil {
 		j.Decision = req.decision.Trace
 	}
+	if alias := req.match.Alias(); alias != "" {
+		j.Alias = req.snapshot.callers.PublicPath(alias)
+	}
 	j.HostInDoubt = req.mayHaveWrongHost()
 	return j
 }

@@ -63,16 +63,30 @@ func (c *compiler) applications() map[string]router.Service {
 		for _, name := range slices.Backward(names) {
 			if document := c.out.service(name).openAPI; document != nil {
 				application.Roots = document.Source.Roots
+				application.Fetched = c.doc.Services[name].OpenAPI.File == ""
 			}
 		}
 		if len(names) == 1 && application.Roots == nil {
 			continue
 		}
 		for _, name := range names {
-			applications[name] = application
+			described := application
+			if len(c.out.stripped[name]) > 0 && c.out.service(name).openAPI != nil {
+				described.TakesLiterally = c.takesLiterally(name)
+			}
+			applications[name] = described
 		}
 	}
 	return applications
+}
+
+// takesLiterally ignores what a document's source has learned about the prefixes of an earlier configuration.
+func (c *compiler) takesLiterally(service string) func(prefix, rest string) bool {
+	source := c.out.service(service).openAPI.Source
+	stripped := c.out.stripped[service]
+	return func(prefix, rest string) bool {
+		return slices.Contains(stripped, prefix) && source.TakesLiterally(prefix, rest)
+	}
 }
 
 // routedHosts returns, by service, the host of the first route to it that has one without a wildcard.
@@ -120,8 +134,9 @@ func (g *Gateway) useOpenAPI(snap *snapshot) {
 		return
 	}
 	var inUse []*openapi.Source
-	for _, s := range snap.services.All() {
+	for name, s := range snap.services.All() {
 		if s.openAPI != nil {
+			g.deps.OpenAPI.SetStripped(s.openAPI.Source, snap.stripped[name])
 			inUse = append(inUse, s.openAPI.Source)
 		}
 	}

@@ -29,6 +29,7 @@ type Match struct {
 	hasOther      bool
 	hasOtherPaths bool
 	byAlias       bool
+	alias         string // see Alias
 
 	spare *Match // for further searches of the same request; nil until one is needed
 }
@@ -70,6 +71,9 @@ func (m *Match) Other() (index int, cause Cause, ok bool) { return m.other, m.ca
 
 // HasOtherPaths reports whether some services read the path as another: see [Readings] and [Router.Rootless].
 func (m *Match) HasOtherPaths() bool { return m.hasOtherPaths }
+
+// Alias returns the path as which the request is also judged because its service may have a root, or "".
+func (m *Match) Alias() string { return m.alias }
 
 // Fields returns the canonical names of the header fields on which the choice of the routes has depended. A name may
 // occur more than once.

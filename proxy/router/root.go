@@ -28,9 +28,17 @@ func (o *otherRoutes) addAliases(r *Router, reading, own *search) {
 		_, rest := cutLike(reading.path, rt.mapping.From)
 		var buf [fewAliases]alias
 		for _, a := range s.appendAliases(buf[:0], rt.mapping.To+rest, !r.onlyRoutes) {
+			if !a.hasRoot && a.root == rt.root && r.isLiteral(rt, a.path) {
+				continue
+			}
 			o.addDetours(r, s, detour{from: rt, alias: a, mapping: rt.mapping}, reading, own)
 		}
 	}
+}
+
+// isLiteral reports whether the service of a route has a path of its own that is the route's prefix followed by rest.
+func (r *Router) isLiteral(rt *route, rest string) bool {
+	return !r.onlyRoutes && rt.takesLiterally != nil && rt.takesLiterally(rt.mapping.From, rest)
 }
 
 // addDetours adds the detour d, which has the mapping of the request's route, and those to its alias by other mappings.
@@ -102,14 +110,17 @@ func (o *otherRoutes) addDetour(r *Router, d *detour, reading, own *search) {
 	repeats := d.undoesRepetition()
 	if repeats {
 		own.m.hasOtherPaths = true
+		own.m.alias = cmp.Or(own.m.alias, path)
 	}
 	switch {
 	case slices.Equal(s.m.candidates, reading.m.candidates):
 	case repeats:
 		o.rootless = true
+		own.m.alias = path
 		o.compare(r, s.m, own.m)
 	case r.hasNarrowerRoute(d, &s):
 		o.narrower = true
+		own.m.alias = path
 		o.compare(r, s.m, own.m)
 	}
 }
@@ -154,7 +165,8 @@ func (r *route) namesRootTwice() bool {
 }
 
 // Rootless returns the path as which the service of a route may read a normalised one, if that repeats the prefix
-// which the route removes. ok is false for other paths, and for a route whose own pattern repeats the prefix.
+// which the route removes. ok is false for other paths, for those that the service takes literally, and for a route
+// whose own pattern repeats the prefix.
 func (r *Router) Rootless(index int, path string) (_ string, ok bool) {
 	rt := r.routes[index]
 	prefix := rt.mapping.From
@@ -162,8 +174,8 @@ func (r *Router) Rootless(index int, path string) (_ string, ok bool) {
 		return "", false
 	}
 	_, forwarded := cutLike(path, prefix)
-	_, repeats := cutPrefix(forwarded, prefix)
-	return forwarded, repeats
+	rest, repeats := cutPrefix(forwarded, prefix)
+	return forwarded, repeats && !r.isLiteral(rt, rest)
 }
 
 // Unresolved returns a path that a client wrote as Starlette reads it: with decoded slashes, unless those are kept as

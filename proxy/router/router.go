@@ -35,7 +35,7 @@ const (
 
 // Match finds the routes that could serve a request and writes them to m, which loses its previous content. host
 // may have a port. path is escaped and normalised (see [Normalize]), but any bytes are safe. method is spelt as
-// [Router.Method] returns it. h has canonical keys and may be nil. m must not be nil; it keeps nothing of path and h.
+// [Router.Method] returns it. h has canonical keys and may be nil. m must not be nil; only [Match.Alias] refers to path.
 func (r *Router) Match(host, path, method string, h http.Header, m *Match) Outcome {
 	s := search{path: path, method: method, header: h, m: m}
 	outcome := r.match(host, &s)
@@ -57,6 +57,7 @@ func (r *Router) match(host string, s *search) Outcome {
 	m.allow = m.allow[:0]
 	m.fields = m.fields[:0]
 	m.byAlias = false
+	m.alias = ""
 	m.hasOther, m.hasOtherPaths = false, false
 	t := r.unscoped
 	if m.Scope != "" {
@@ -91,6 +92,8 @@ type route struct {
 	mapping   conf.PathMapping
 	atService conf.PathPattern // path after the mapping
 	root      string           // see rootOf
+
+	takesLiterally func(prefix, rest string) bool // see Service; may be nil
 }
 
 // names are tenants or tiers. nil stands for all, and for anonymous callers.

@@ -30,7 +30,7 @@ func (c *codec) request(r *telemetry.Record, j *Request) {
 	c.texts(uncut, &r.TenantSource, &r.Tier, &r.Auth, &r.KeyID)
 	c.texts(uncut, &r.Limit, &r.LimitKey, &r.LimitResult, &r.Zone, &r.EndedBy, &r.Unit)
 	c.texts(uncut, &j.ServiceReason, &j.UnknownTier, &d.Authorizer, (*string)(&d.Verdict))
-	c.texts(uncut, &j.TierSource, &j.OverruledTier, &j.Client)
+	c.texts(uncut, &j.TierSource, &j.OverruledTier, &j.Client, &j.Alias)
 	numbers(c, &r.Attempts, &r.Status, &d.Status, &j.Neighbour.Slots, &j.Neighbour.Capacity)
 	numbers(c, &j.OwnSlots.Held, &j.OwnSlots.Capacity, &j.OwnSlots.ForOperation)
 	numbers(c, &r.Duration, &r.Wait, &r.Overhead, &j.Queued, &d.Took)

@@ -98,6 +98,7 @@ type Request struct {
 	UnknownTier   string          // the tier that the tenant's tokens name, if it is not configured; does not change
 	OverruledTier string          // the tier that the credential names, if another one applies; does not change
 	Client        string          // the OAuth client of a machine token without a tenant; does not change
+	Alias         string          // the path as which it was also judged, because the service may have a root
 	HostInDoubt   bool            // an MCP server may have rejected the request for its Host
 	Marks         []time.Duration // end of each completed stage, since the request began; empty: not measured
 }

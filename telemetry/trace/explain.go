@@ -107,6 +107,10 @@ func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation
 		note("the token is a machine token without a tenant; to give its client one: "+
 			"sluice tenant set TENANT --add-client %q", j.Client)
 	}
+	if j.Alias != "" {
+		note("it was also judged as %s, because a service with a root path runs the same handler for both paths; "+
+			"if the handlers differ, give the request's path a route of its own", red.SafePath(j.Alias))
+	}
 	if j.HostInDoubt {
 		note("the official MCP servers send this status unless the Host header is localhost with a port; "+
 			"if that is the cause, add host: localhost:8000 to the service %s", r.Service)

@@ -42,6 +42,8 @@ type Location struct {
 
 	// Current, unless it is nil, returns the URLs for each fetch. URLs then only tells locations apart.
 	Current func() []string
+
+	forwardedPrefix string // for X-Forwarded-Prefix; "": none
 }
 
 func (l *Location) same(p *Location) bool {
@@ -52,11 +54,13 @@ func (l *Location) same(p *Location) bool {
 type Source struct {
 	location Location
 	live     atomic.Pointer[Document]
-	roots    atomic.Pointer[[]string] // see Roots
+	roots    atomic.Pointer[[]string]        // see Roots
+	literal  atomic.Pointer[literalPrefixes] // see TakesLiterally
 
-	refreshing atomic.Bool // the refresh that sets it owns pace and probes
-	pace       pace
-	probes     probeSchedule
+	refreshing   atomic.Bool // the refresh that sets it owns pace and the probes
+	pace         pace
+	probes       probeSchedule
+	prefixProbes map[string]probeSchedule
 
 	// Guarded by the library's mutex.
 	due       time.Time
@@ -65,6 +69,7 @@ type Source struct {
 	refused   error             // why that text is not a valid document; nil: it is valid
 	lastError string            // the error of the last fetch, "" for none
 	ownRoot   string            // the prefix of the location that has turned out to be a root; "": none
+	stripped  []string          // see SetStripped
 }
 
 // Document returns the document, or nil while there is none.
@@ -171,6 +176,7 @@ func (l *Library) startDue(ctx context.Context, now time.Time, refreshes *sync.W
 			defer s.refreshing.Store(false)
 			l.refreshSource(ctx, s)
 			l.tellRootFromMount(ctx, s)
+			l.findLiteralPrefixes(ctx, s)
 		})
 	}
 }
@@ -212,6 +218,7 @@ func (l *Library) refreshSource(ctx context.Context, s *Source) {
 	s.due = time.Now().Add(s.pace.pause(s.location.Interval, false))
 	if !errors.Is(err, errUnchanged) { // the service may have been replaced
 		s.probes = probeSchedule{}
+		s.prefixProbes = nil
 	}
 	service := s.location.Service
 	switch {
@@ -230,7 +237,8 @@ func (l *Library) refreshSource(ctx context.Context, s *Source) {
 		s.tag, s.lastError = cmp.Or(tag, s.tag), ""
 	case ctx.Err() != nil:
 	default:
-		if known := s.Document(); known == nil || slices.ContainsFunc(known.bases, s.mayBeMount) {
+		known := s.Document()
+		if known == nil || slices.ContainsFunc(known.bases, s.mayBeMount) || len(s.doubtfulPrefixes()) > 0 {
 			s.due = time.Now().Add(s.pace.pause(s.location.Interval, true))
 		}
 		if text := err.Error(); text != s.lastError { // log it once
@@ -311,6 +319,9 @@ func (l *Location) get(
 	}
 	r.Header.Set("Accept", "application/json, application/yaml;q=0.9, */*;q=0.1")
 	r.Host = cmp.Or(l.Host, r.Host)
+	if l.forwardedPrefix != "" {
+		r.Header.Set("X-Forwarded-Prefix", l.forwardedPrefix)
+	}
 	if tag != "" {
 		r.Header.Set("If-None-Match", tag)
 	}
