@@ -45,6 +45,20 @@ const keyTimeout = 10 * time.Second
 // Keys asks every member which keys it has. The responses include this node's and are sorted by name.
 func (n *Node) Keys(ctx context.Context) []KeyStatus { return n.requestKeys(ctx, keyList, nil) }
 
+// SharesKeys reports whether this node and one that starts with the keys of c could read each other's messages.
+func (n *Node) SharesKeys(c *conf.Cluster) bool {
+	var theirs []string
+	for _, secret := range append([]conf.Secret{c.Secret}, c.AcceptSecrets...) {
+		key, err := decodeKey(secret)
+		if err != nil {
+			return false
+		}
+		theirs = append(theirs, Fingerprint(key))
+	}
+	own := n.keyring.fingerprints()
+	return slices.Contains(own, theirs[0]) && slices.Contains(theirs, own[0])
+}
+
 // InstallKey gives every member another key to accept: 16, 24 or 32 bytes in base64. The key is not used
 // yet. The error joins the members' errors.
 func (n *Node) InstallKey(ctx context.Context, secret conf.Secret) ([]KeyStatus, error) {

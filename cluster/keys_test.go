@@ -196,3 +196,16 @@ func TestAKeyringRemovesAnyKeyButTheFirst(t *testing.T) {
 		}
 	}
 }
+
+func TestKeysAreSharedIfEachSideAcceptsTheOthersFirst(t *testing.T) {
+	keys := func(first, second byte) *conf.Cluster {
+		return &conf.Cluster{Secret: secretOf(first), AcceptSecrets: []conf.Secret{secretOf(second)}}
+	}
+	a := onLoopback(t, Options{Name: "a", Config: *keys(1, 2)})
+	defer a.Close()
+	for pair, want := range map[[2]byte]bool{{1, 3}: true, {2, 1}: true, {2, 3}: false, {3, 1}: false} {
+		if got := a.SharesKeys(keys(pair[0], pair[1])); got != want {
+			t.Errorf("with the keys %v, got %t, want %t", pair, got, want)
+		}
+	}
+}

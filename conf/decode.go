@@ -124,7 +124,7 @@ func (d *decoder) section(n *yaml.Node, v reflect.Value, path string) {
 		}
 		hint := groupHint(t)
 		if _, isLimit := fieldOf(t, "requests"); isLimit && MeansUnlimited(n.Value) {
-			hint = unlimitedHint
+			hint = unlimitedHint(path)
 		}
 		d.wrongKind(n, path, "a group of settings", hint)
 		return

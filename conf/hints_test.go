@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -25,6 +26,24 @@ func TestCommonGuessesGetTheirOwnHint(t *testing.T) {
 		}
 		if _, problems := Load(path); problems.Err() == nil || !strings.Contains(problems.Err().Error(), want) {
 			t.Errorf("%s: %v; want the hint %q", text, problems.Err(), want)
+		}
+	}
+}
+
+func TestAnOpenRouteWithoutALimitIsToldOfCostZero(t *testing.T) {
+	const limited = "/*, limit: {requests: 1} | "
+	for routes, want := range map[string]bool{
+		"/a, auth: none, limit: none":                  true,
+		"/a, auth: none, limit: unlimited":             true,
+		"/a, auth: none, limit: {requests: unlimited}": true,
+		limited + "/a, auth: none":                     true,
+		limited + "/a, auth: none, limit: none":        false,
+		"/a, auth: none, limit: none, cost: 0":         false,
+		"/a, auth: none, limit: none, cost: 1":         false,
+	} {
+		_, problems := Parse("sluice.yaml", []byte(fileWithRoutes(routes)), nil)
+		if strings.Contains(fmt.Sprint(problems), "cost: 0") != want {
+			t.Errorf("%s: got %v, want cost: 0 in it: %t", routes, problems, want)
 		}
 	}
 }

@@ -69,7 +69,7 @@ func (d *Document) PolicyRoute(settings []byte) (Route, Problems) {
 	dec.section(root, reflect.ValueOf(rt).Elem(), path)
 	one.positions, one.given = dec.positions, dec.given
 	if at := path + ".limit"; dec.decided[at] && rt.Limit == nil {
-		dec.at(one.Pos(at), at, "none is only for the routes of a file", unlimitedHint)
+		dec.at(one.Pos(at), at, "none is only for the routes of a file", largeLimitHint)
 	}
 	if !dec.given[path+".auth"] && !rt.uses(Identity) {
 		rt.Auth = "none"

@@ -25,7 +25,7 @@ const (
 )
 
 // precedence applies the router's order to sets of requests. [routeIndex] only tries sample paths, and has to stay so,
-// because its results decide whether a released file loads.
+// because its results decide whether a released file loads. TestChecksAgreeWithTheRouter holds the three together.
 type precedence struct {
 	routes  []Route
 	entries [][]*routeEntry // by route
@@ -161,13 +161,17 @@ func (p *precedence) serves(e *routeEntry, requests *requestSet, ignored int) bo
 // search returns the entries for the host and the path of the requests, in the order of precedence.
 func (p *precedence) search(requests *requestSet, detours int) []*routeEntry {
 	s := pathSearch{path: requests.path, variants: p.breadth, detours: detours}
-	host := requests.host
+	p.walkHosts(&s, requests.host)
+	return s.found
+}
+
+// walkHosts runs a search in the tree of a host, and then in those of its wider hosts.
+func (p *precedence) walkHosts(s *pathSearch, host string) {
 	s.walk(p.byHost[host], 0, false)
 	for host != "" {
 		host = widerHost(host)
 		s.walk(p.byHost[host], 0, true)
 	}
-	return s.found
 }
 
 // widerHost returns the next pattern that covers a host: *.example.com for api.example.com, then *.com, then "".

@@ -211,7 +211,18 @@ func (d *decoder) boolean(s scalarText, v reflect.Value, path string) {
 	v.SetBool(strings.EqualFold(s.text, "true"))
 }
 
-const unlimitedHint = "for no limit in practice, write {requests: 1000000000, per: 1m}"
+const (
+	largeLimitHint = "for no limit in practice, write {requests: 1000000000, per: 1m}"
+	freeRouteHint  = "to exempt the route from the rate limits of tiers and anonymous callers, write `cost: 0`"
+)
+
+// unlimitedHint says how to do without the limit at path. A route's own limit only adds to the others.
+func unlimitedHint(path string) string {
+	if strings.HasPrefix(path, "routes[") {
+		return "remove limit; " + freeRouteHint
+	}
+	return largeLimitHint
+}
 
 // MeansUnlimited reports whether text is a word that people try in place of a number of requests.
 func MeansUnlimited(text string) bool {
@@ -238,7 +249,7 @@ func (d *decoder) integer(s scalarText, v reflect.Value, path string, f field) {
 	case errors.Is(err, strconv.ErrRange), err == nil && v.OverflowInt(value):
 		d.at(d.pos(s.n), path, s.shown()+" is too large", "write a smaller number")
 	case f.key == "requests" && MeansUnlimited(s.text):
-		d.wrong(s, path, "a whole number", unlimitedHint)
+		d.wrong(s, path, "a whole number", unlimitedHint(path))
 	case err != nil || s.tag != "!!int":
 		d.wrong(s, path, "a whole number", "write digits only, such as 1000 or 1_000")
 	default:

@@ -93,8 +93,8 @@ func TestSchemaRejects(t *testing.T) {
 func TestRetiredSettingsLoadButAreNotOffered(t *testing.T) {
 	text := []byte(`listeners: [{address: ":80", http3: false, engine: nethttp}]
 routes: [{path: /, respond: hello}]`)
-	if _, problems := Parse("sluice.yaml", text, goodEnv); len(problems) > 0 {
-		t.Errorf("a file with them has problems: %v", problems)
+	if _, problems := Parse("sluice.yaml", text, goodEnv); len(problems) != 1 || !problems[0].Advisory {
+		t.Errorf("got %v, want only advice about engine", problems)
 	}
 	s := compileSchema(t)
 	if err := validateYAML(t, s, text); err != nil {

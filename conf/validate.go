@@ -69,10 +69,7 @@ func (v *validator) advisef(path, hint, format string, args ...any) {
 	if v.broken(path) {
 		return
 	}
-	v.dec.add(Problem{
-		Position: v.doc.Pos(path), Path: path, Severity: SeverityWarning, Advisory: true,
-		Message: fmt.Sprintf(format, args...), Hint: hint,
-	})
+	v.dec.add(v.doc.Advice(path, fmt.Sprintf(format, args...), hint))
 }
 
 // keyErrorf is errorf for the name of a value in a table, not for the value.

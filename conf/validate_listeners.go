@@ -26,6 +26,9 @@ func (v *validator) listeners() {
 		} else if l.HTTP3 {
 			v.warnf(path+".http3", "remove it", "has no effect: sluice serves HTTP/1.1 and HTTP/2")
 		}
+		if l.Engine == "nethttp" {
+			v.advisef(path+".engine", "remove it", "has no effect: sluice always uses its own HTTP server")
+		}
 		if l.ProxyProtocol && len(l.TrustedProxies) == 0 && !v.broken(path+".trusted_proxies") {
 			v.errorf(path+".proxy_protocol", "name the load balancer's networks in trusted_proxies",
 				"nobody is trusted to send a PROXY header")

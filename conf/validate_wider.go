@@ -19,6 +19,26 @@ func (v *validator) lostProtection() {
 	v.unusedIssuers()
 	v.narrowerRoutes(order, keys)
 	v.sideEntrances(order, keys)
+	v.needlessLimitOptOuts(order)
+}
+
+// needlessLimitOptOuts warns of limit: none on an open route whose wider routes have no limit. Its author then means
+// the anonymous limit, which still applies.
+func (v *validator) needlessLimitOptOuts(order *precedence) {
+	hasLimit := func(i int) bool { return v.doc.Routes[i].Limit != nil }
+	for i := range v.doc.Routes {
+		at := indexPath("routes", i) + ".limit"
+		optsOut := v.dec.decided[at] && !hasLimit(i)
+		if optsOut && v.doc.limitsAnonymousByDefault(i) && !slices.ContainsFunc(order.allWider(i), hasLimit) {
+			v.advisef(at, freeRouteHint, "none has no effect here, and limits.anonymous still applies")
+		}
+	}
+}
+
+// limitsAnonymousByDefault reports whether route i admits anonymous callers, at a cost that it has not written.
+func (d *Document) limitsAnonymousByDefault(i int) bool {
+	rt := &d.Routes[i]
+	return rt.Auth != "required" && rt.Cost.Each > 0 && !d.decided[indexPath("routes", i)+".cost"]
 }
 
 // routesAreKnown reports whether the file has no error besides absent values on which no comparison of routes depends.

@@ -60,6 +60,9 @@ func (h *lossHints) hint(i int, losses []loss) string {
 	if offered != nil {
 		steps = slices.Insert(steps, 0, "add `"+strings.Join(offered, ", ")+"`")
 	}
+	if h.doc.undecided[i]&limitKey != 0 && h.doc.limitsAnonymousByDefault(i) {
+		notes = append(notes, freeRouteHint)
+	}
 	parts := []string{strings.Join(steps, ", and ")}
 	parts = append(parts, alternatives(h.doc.undecided[i])...)
 	return strings.Join(append(parts, notes...), "; ")

@@ -113,7 +113,7 @@ func reload(cmd *cobra.Command, target *Target, out *Output) error {
 	if outcome.Applied != nil {
 		printChanges(w, outcome.Applied)
 	}
-	printNeededUpgrade(w, outcome.NeedsUpgrade)
+	printNeededUpgrade(w, outcome.NeedsUpgrade, outcome.Problems)
 	return out.Result(cmd, outcome)
 }
 
@@ -127,9 +127,12 @@ func printChanges(w io.Writer, applied *configapi.Applied) {
 }
 
 // printNeededUpgrade says how the settings that a reload cannot change get into force.
-func printNeededUpgrade(w io.Writer, settings []string) {
+func printNeededUpgrade(w io.Writer, settings []string, problems conf.Problems) {
 	list := strings.Join(settings, ", ")
+	isolates := func(p conf.Problem) bool { return p.Message == configapi.IsolatingSecret }
 	switch {
+	case slices.ContainsFunc(problems, isolates):
+		fmt.Fprintf(w, "upgrade needed for %s, but it would isolate this node: use cluster.accept_secrets first\n", list)
 	case slices.Contains(settings, "node.data_dir"):
 		fmt.Fprintf(w, "restart needed for %s: stop the gateway, move its data directory, and start it\n", list)
 	case len(settings) > 0:

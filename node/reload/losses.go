@@ -10,10 +10,17 @@ import (
 	"sluice/proxy"
 )
 
-// losses are the moves that policies have not followed, with a warning for each.
+// losses are the moves that policies have not followed and the side effects of edits, with a warning for each.
 type losses struct {
 	moves    []move
+	effects  conf.SideEffects
 	warnings conf.Problems
+}
+
+// with adds the side effects that doc has. Their warnings come first, because they say who is let in.
+func (l losses) with(effects conf.SideEffects, doc *conf.Document) losses {
+	left, warnings := effects.In(doc)
+	return losses{moves: l.moves, effects: left, warnings: append(warnings, l.warnings...)}
 }
 
 // lossesOf returns the losses among the moves to the routes of doc. Without moves, it reads no policy.
@@ -65,10 +72,7 @@ func (l *losses) addGone(m move, doc *conf.Document, remnant *conf.Route, polici
 
 func (l *losses) add(m move, doc *conf.Document, path, message, hint string) {
 	l.moves = append(l.moves, m)
-	l.warnings = append(l.warnings, conf.Problem{
-		Position: doc.Pos(path), Path: path, Severity: conf.SeverityWarning, Advisory: true,
-		Message: message, Hint: hint + "; then run sluice reload",
-	})
+	l.warnings = append(l.warnings, doc.Advice(path, message, hint+"; then run sluice reload"))
 }
 
 // maxListed is how many policies of one kind a warning names.

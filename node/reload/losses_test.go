@@ -135,6 +135,12 @@ func TestALossIsShownUntilItIsRepairedOrHasBeenSeen(t *testing.T) {
 	db.lists[1].Action = "deny"
 	reloaded(0)
 
+	saved("/api/* | /b/* | /b/x, require: [b]", 0)
+	saved("/api/* | /b/*", 1) // it lets callers in
+	saved("/api/* | /b/*, timeout: 1s", 1)
+	reloaded(1)
+	saved("/api/* | /b/*", 0)
+
 	many := "/api/*"
 	for i := range 25 {
 		many += fmt.Sprintf("| /api/%d", i)

@@ -1,7 +1,6 @@
 package reload
 
 import (
-	"fmt"
 	"slices"
 
 	"sluice/conf"
@@ -18,21 +17,13 @@ type move struct {
 	to   conditions // "": the route is gone, and its service may have another path now
 }
 
-// conditions identifies a route across files, by the requests that it matches. It may contain secrets.
-type conditions string
-
-func conditionsOf(r *conf.Route) conditions {
-	lists := [][]string{r.Hosts, r.Methods, r.Tenants, r.Tiers}
-	for i, list := range lists {
-		lists[i] = slices.Sorted(slices.Values(list))
-	}
-	return conditions(fmt.Sprintf("%q %q %q", conf.PathShape(r.Path), lists, r.Headers))
-}
+// conditions is a result of [conf.Route.Conditions].
+type conditions = string
 
 func indexByConditions(routes []conf.Route) map[conditions]int {
 	index := make(map[conditions]int, len(routes))
 	for i := range routes {
-		index[conditionsOf(&routes[i])] = i
+		index[routes[i].Conditions()] = i
 	}
 	return index
 }
@@ -43,7 +34,7 @@ func movesBetween(before, after []conf.Route) (moves []move) {
 	add := func(from, to *conf.Route) {
 		followed[from] = followed[from] || to.Service == from.Service
 		if labelOf(from) != labelOf(to) {
-			moves = append(moves, move{labelOf(from), conditionsOf(to)})
+			moves = append(moves, move{labelOf(from), to.Conditions()})
 		}
 	}
 	// all has the routes of both files. At the same index, was and is have each as it is in one file, or nil.
@@ -56,7 +47,7 @@ func movesBetween(before, after []conf.Route) (moves []move) {
 	known := indexByConditions(before)
 	for i := range after {
 		route := &after[i]
-		if at, kept := known[conditionsOf(route)]; kept {
+		if at, kept := known[route.Conditions()]; kept {
 			is[at] = route
 			add(was[at], route)
 			continue

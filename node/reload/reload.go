@@ -43,6 +43,7 @@ type Reloader struct {
 
 	unreported *configapi.Applied // the last change, until Reload has returned it
 	moves      []move             // that policies have not followed
+	effects    conf.SideEffects   // of the same changes
 	warnings   conf.Problems      // about inForce; the list is replaced, and never changed
 }
 
@@ -63,7 +64,7 @@ type Options struct {
 	NeedsUpgrade func(*conf.Document) []string
 	// Warnings returns those about the configuration in force, such as its failing tests. nil: there are none.
 	Warnings func() conf.Problems
-	// Compiled returns the warnings from compiling the configuration in force. nil: there are none.
+	// Compiled returns the warnings that this node finds in the configuration in force. nil: there are none.
 	Compiled func() conf.Problems
 	// Policies returns the policies that may name a route. nil: changes of routes are not compared with any.
 	Policies func() proxy.RoutedPolicies
@@ -196,7 +197,7 @@ func (r *Reloader) reload(requested bool) (configapi.Reloaded, *store.Entry) {
 	}
 	if sameSettings && len(edited) == 0 {
 		r.inForce, r.refusal = doc, nil // the settings may be in other files now
-		r.keepWarnings(problems, lossesOf(r.moves, doc, r.o.Policies))
+		r.keepWarnings(problems, lossesOf(r.moves, doc, r.o.Policies).with(r.effects, doc))
 		return configapi.Reloaded{Hash: doc.Hash(), Problems: slices.Clone(r.warnings)}, nil
 	}
 	var applied *configapi.Applied
@@ -205,7 +206,7 @@ func (r *Reloader) reload(requested bool) (configapi.Reloaded, *store.Entry) {
 	if problems.Err() == nil {
 		failure := doc.Step("compare", func() {
 			applied, entry = describe(r.inForce, doc, edited)
-			lost = lossesOf(r.movesTo(doc), doc, r.o.Policies)
+			lost = r.lossesBy(doc)
 		})
 		problems = append(problems, failure...)
 	}
@@ -247,19 +248,22 @@ func (r *Reloader) apply(doc *conf.Document, edited []conf.NamedFile) conf.Probl
 	return append(r.o.Apply(doc), warnings...)
 }
 
-// movesTo returns the moves of a change to doc. Those of earlier changes count until Reload has returned them, because
-// people often save a file several times before they look.
-func (r *Reloader) movesTo(doc *conf.Document) []move {
+// lossesBy returns the losses of a change to doc. Those of earlier changes count until Reload has returned them,
+// because people often save a file several times before they look.
+func (r *Reloader) lossesBy(doc *conf.Document) losses {
 	moves := movesBetween(r.inForce.Routes, doc.Routes)
+	var effects conf.SideEffects
 	if r.unreported != nil {
 		moves = append(moves, r.moves...)
+		effects = r.effects
 	}
-	return moves
+	return lossesOf(moves, doc, r.o.Policies).with(effects.With(r.inForce, doc), doc)
 }
 
 // keepWarnings replaces the warnings about the configuration in force. loaded are those from reading its files.
 func (r *Reloader) keepWarnings(loaded conf.Problems, lost losses) {
 	r.moves = lost.moves
+	r.effects = lost.effects
 	r.warnings = slices.Clone(loaded)
 	if r.o.Compiled != nil {
 		r.warnings = append(r.warnings, r.o.Compiled()...)

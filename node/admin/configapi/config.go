@@ -118,3 +118,6 @@ func (g *Group) drainGeneration(c *api.Call) error {
 		return c.Respond(http.StatusAccepted, drained)
 	}
 }
+
+// IsolatingSecret is the message of the warning about gossip keys with which the node must not be upgraded.
+const IsolatingSecret = "with these keys, an upgrade or a restart cuts this node off from the running cluster"

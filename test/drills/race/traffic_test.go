@@ -56,7 +56,7 @@ func startTraffic(t *testing.T, e *production.Example) *traffic {
 		tier := map[string]any{"https://acme.example/tier": "enterprise"}
 		return testkit.Bearer(e.Token(issuer.Claims{Tenant: tenant, Subject: tenant, TTL: 2 * time.Hour, Extra: tier}))
 	}
-	acme, initech, greedy := enterprise("acme"), enterprise("initech"), enterprise("greedy")
+	acme, dedicated, greedy := enterprise("acme"), enterprise(production.DedicatedTenant), enterprise("greedy")
 	_, key := e.CreateKey("globex")
 	e.Command(e.Nodes[0], "tenant", "set", "globex", "--tier", "enterprise", "--reason", "race")
 	item := testkit.JSON(map[string]any{"name": "chair", "price": 12})
@@ -74,7 +74,7 @@ func startTraffic(t *testing.T, e *production.Example) *traffic {
 		for name, c := range map[string]call{
 			"tokens":            request(h2, "GET", "/items", 200, acme),
 			"API keys":          request(h1, "GET", "/items", 200, key),
-			"a further service": request(h2, "GET", "/items", 200, initech),
+			"a further service": request(h2, "GET", "/items", 200, dedicated),
 			"valid bodies":      request(h2, "PUT", "/items/7", 404, acme, item),
 			"invalid bodies":    request(h1, "POST", "/items", 422, acme, invalid),
 			"uploads":           request(h2, "PUT", "/upload", 200, acme, file),

@@ -66,8 +66,8 @@ func (p *acceptance) checkTLS() {
 
 func (p *acceptance) checkRoutingByTenant() {
 	client := p.Balanced(productionClient)
-	for tenant, dedicatedFor := range map[string]string{"initech": productionClient, "hooli": ""} {
-		forged := testkit.Header("X-Tenant-ID", "initech")
+	for tenant, dedicatedFor := range map[string]string{production.DedicatedTenant: productionClient, "hooli": ""} {
+		forged := testkit.Header("X-Tenant-ID", production.DedicatedTenant)
 		r := client.Post("/items", p.As(tenant), forged, newItem("bolt")).Want(http.StatusCreated)
 		var item struct{ Tenant string }
 		r.JSON(&item)

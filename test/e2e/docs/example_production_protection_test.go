@@ -25,7 +25,8 @@ const sqlInjection = "/items?q=%27+OR+1%3D1--"
 func (p *acceptance) checkForgedAddress() {
 	const forged = "203.0.113.9"
 	options := []testkit.Option{
-		p.As("initech"), testkit.Header("X-Forwarded-For", forged), testkit.Header("Forwarded", "for="+forged),
+		p.As(production.DedicatedTenant),
+		testkit.Header("X-Forwarded-For", forged), testkit.Header("Forwarded", "for="+forged),
 	}
 	balanced := p.Balanced(productionClient)
 	for _, client := range []*testkit.Client{balanced, balanced, balanced, p.Direct(productionClient)[0]} {

@@ -42,6 +42,10 @@
 //  7. If a caller passes who did not, or a rate limit no longer counts, then the new route has written the key that
 //     was lost, or a warning names it.
 //
+// A fourth test narrows or deletes one route.
+//
+//  8. If a caller passes who did not, then the reload has said so, and has named the key that was lost.
+//
 // # More callers
 //
 // A caller is a row in callers_test.go. A new kind of credential also needs an entry in credentials there, which

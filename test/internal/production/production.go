@@ -134,6 +134,9 @@ func (e *Example) startReceiver() {
 	e.ReceiverLink = testkit.StartFaultProxy(e.t, s.Listener.Addr().String())
 }
 
+// DedicatedTenant is the id of the tenant that the example sends to a deployment of its own.
+const DedicatedTenant = "org_Tb7kP2vLq9XsA4mN"
+
 // dedicatedDeployment is a second address of a service. Its responses repeat the X-Forwarded-For that it has got.
 func dedicatedDeployment(t testing.TB, service string) string {
 	proxy := httputil.NewSingleHostReverseProxy(must.Get(url.Parse(service)))

@@ -1,0 +1,214 @@
+package conf
+
+import (
+	"fmt"
+	"math"
+	"net/http"
+	"slices"
+)
+
+// Conditions identifies a route across files, by the requests that it matches. The result may contain secrets.
+func (r *Route) Conditions() string {
+	lists := [][]string{r.Hosts, r.Methods, r.Tenants, r.Tiers}
+	for i, list := range lists {
+		lists[i] = slices.Sorted(slices.Values(list))
+	}
+	return fmt.Sprintf("%q %q %q", PathShape(r.Path), lists, r.Headers)
+}
+
+// routeMove has requests that another route serves after an edit.
+type routeMove struct {
+	from     int // in the file before the edit
+	requests requestSet
+}
+
+// These keep the time linear if a large edit changes routes that all overlap. A step visits one entry or one branch.
+const (
+	baseSteps     = 1 << 21
+	stepsPerRoute = 32
+	maxMoves      = 1200
+)
+
+// usualMethods are those that a warning names if a route for any method loses only some of them.
+var usualMethods = []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete}
+
+// moveSearch finds the requests that an edit gives to a route which lacks an access rule of their former route. It
+// finds all of them, unless it is exhausted.
+type moveSearch struct {
+	before, after *precedence
+	steps         int // that are left
+	found         []routeMove
+}
+
+func (m *moveSearch) exhausted() bool { return m.steps <= 0 || len(m.found) >= maxMoves }
+
+// openingMoves returns the moves that let further callers in, and whether these are all. It leaves out what an added
+// route takes from an unchanged one: the new file has both, so [validator.narrowerRoutes] compares them.
+func openingMoves(before, after []Route) (moves []routeMove, complete bool) {
+	displaced, isNew := displacedRoutes(before, after)
+	if len(displaced) == 0 {
+		return nil, true
+	}
+	m := moveSearch{before: newPrecedence(before), after: newPrecedence(after)}
+	m.steps = baseSteps + stepsPerRoute*(len(before)+len(after))
+	// A search finds only wider and later entries, so it runs from both sides.
+	pairs := map[int][]entryPair{}  // by the route after the edit
+	vacated := map[[2]string]bool{} // the paths and services of the displaced routes
+	for i := range before {
+		if displaced[i] {
+			vacated[[2]string{before[i].Path, before[i].Service}] = true
+			m.overlaps(m.before.entries[i], m.after, func(from, to *routeEntry) { m.note(pairs, from, to) })
+		}
+	}
+	for i := range after {
+		if isNew[i] {
+			m.overlaps(m.after.entries[i], m.before, func(to, from *routeEntry) { m.note(pairs, from, to) })
+		}
+	}
+	complete = !m.exhausted()
+	m.steps = baseSteps // so that the pairs of an exhausted search are still reported
+	for i := range after {
+		m.addOpenings(pairs[i], displaced, vacated[[2]string{after[i].Path, after[i].Service}])
+	}
+	return m.found, complete && !m.exhausted()
+}
+
+// displacedRoutes returns the routes of before whose conditions or rank have changed or are gone, and the routes of
+// after whose conditions are new.
+func displacedRoutes(before, after []Route) (displaced, isNew map[int]bool) {
+	displaced, isNew = map[int]bool{}, map[int]bool{}
+	known := make(map[string]int, len(before))
+	for i := range before {
+		known[before[i].Conditions()] = i
+		displaced[i] = true
+	}
+	latest := -1 // the order of the file decides only between routes with headers
+	for i := range after {
+		was, kept := known[after[i].Conditions()]
+		switch {
+		case !kept:
+			isNew[i] = true
+		case len(after[i].Headers) == 0:
+			delete(displaced, was)
+		case was > latest:
+			delete(displaced, was)
+			latest = was
+		}
+	}
+	return displaced, isNew
+}
+
+// entryPair has an entry of each file, which serve the same requests.
+type entryPair struct{ from, to *routeEntry }
+
+// overlaps calls visit for each of the entries, with each wider or later entry of a file that shares requests with it.
+func (m *moveSearch) overlaps(entries []*routeEntry, file *precedence, visit func(own, other *routeEntry)) {
+	for _, own := range entries {
+		for _, other := range m.search(file, &own.requestSet, math.MaxInt) {
+			if !m.exhausted() && other.admitsSome(&own.requestSet) {
+				visit(own, other)
+			}
+		}
+	}
+}
+
+// note adds two entries to pairs if requests move between them.
+func (m *moveSearch) note(pairs map[int][]entryPair, from, to *routeEntry) {
+	pair := entryPair{from, to}
+	both := from.intersect(&to.requestSet)
+	if m.moves(&both, pair) {
+		pairs[to.route] = append(pairs[to.route], pair)
+	}
+}
+
+// addOpenings adds the moves to one route that lose an access rule. samePlace says that the route has the path and the
+// service of a displaced one.
+func (m *moveSearch) addOpenings(pairs []entryPair, displaced map[int]bool, samePlace bool) {
+	losesNothing := func(p entryPair) bool {
+		both := p.from.intersect(&p.to.requestSet)
+		return lostGuards(&m.before.routes[p.from.route], &m.after.routes[p.to.route], &both) == nil
+	}
+	// A route that continues a former one was not added: its conditions were edited.
+	continues := func(p entryPair) bool { return displaced[p.from.route] && losesNothing(p) }
+	wasEdited := samePlace || slices.ContainsFunc(pairs, continues)
+	for _, p := range pairs {
+		concernsEdit := wasEdited || displaced[p.from.route]
+		if concernsEdit && !m.exhausted() && !losesNothing(p) {
+			m.add(p)
+		}
+	}
+}
+
+// add adds the requests of a pair. If they have any method, it also adds each usual method that has moved.
+func (m *moveSearch) add(p entryPair) {
+	both := p.from.intersect(&p.to.requestSet)
+	m.found = append(m.found, routeMove{p.from.route, both})
+	if both.method != "" {
+		return
+	}
+	for _, method := range usualMethods {
+		both.method = method
+		if m.moves(&both, p) {
+			m.found = append(m.found, routeMove{p.from.route, both})
+		}
+	}
+}
+
+func (m *moveSearch) moves(requests *requestSet, p entryPair) bool {
+	return firstFor(requests, m.search(m.before, requests, 0)) == p.from &&
+		firstFor(requests, m.search(m.after, requests, 0)) == p.to
+}
+
+// search is [precedence.search] for all variants. It counts its steps, and finds nothing when none is left.
+func (m *moveSearch) search(file *precedence, requests *requestSet, detours int) []*routeEntry {
+	if m.exhausted() {
+		return nil
+	}
+	s := pathSearch{path: requests.path, variants: math.MaxInt, detours: detours}
+	file.walkHosts(&s, requests.host)
+	m.steps -= len(s.found) + (detours - s.detours)
+	return s.found
+}
+
+// serving returns the entry that serves the requests, apart from those that narrower entries take, or nil.
+func (p *precedence) serving(requests *requestSet) *routeEntry {
+	s := pathSearch{path: requests.path, variants: math.MaxInt}
+	p.walkHosts(&s, requests.host)
+	return firstFor(requests, s.found)
+}
+
+// firstFor returns the first of the entries that admits all of the requests, or nil.
+func firstFor(requests *requestSet, entries []*routeEntry) *routeEntry {
+	for _, e := range entries {
+		if e.admitsAll(requests) {
+			return e
+		}
+	}
+	return nil
+}
+
+// lostGuards returns the keys by which the route from rejects some of the requests, while the route to may not.
+func lostGuards(from, to *Route, requests *requestSet) (keys []string) {
+	if to.respondsItself() || from.SelfService {
+		return nil
+	}
+	if from.Respond != nil && from.Respond.Status >= http.StatusBadRequest {
+		return []string{"respond"}
+	}
+	haveCredential := len(requests.tenants)+len(requests.tiers) > 0
+	for _, s := range routeSettings {
+		switch {
+		case !s.role.Has(Access | Transport):
+		case s.key == "auth" && from.Auth != "none" && to.Auth == "none": // even optional rejects a wrong credential
+			keys = append(keys, s.key)
+		case s.key == "auth" && haveCredential:
+		case s.key == "mcp" && from.MCP == nil:
+		case s.lost(from, to).Has(Access | Transport):
+			keys = append(keys, s.key)
+		}
+	}
+	if from.Maintained != nil && to.Maintained == nil {
+		keys = append(keys, "maintenance")
+	}
+	return keys
+}
