@@ -19,6 +19,10 @@ func (v *validator) limits() {
 			"such as the output of: openssl rand -base64 24; or a cluster section",
 			"nodes that share Redis without a cluster have no common key to count under")
 	}
+	if l.ShareAddresses && v.doc.Redis != nil && v.doc.Cluster == nil {
+		v.advisef("limits.share_addresses", "add a cluster section, or remove this setting",
+			"nodes that share only Redis still count addresses separately")
+	}
 	v.limit("limits.anonymous", l.Anonymous)
 	v.limit("limits.address", l.Address)
 	if v.given("tiers") && !v.given("limits.default_tier") {

@@ -32,6 +32,10 @@ type addresses struct {
 
 	// closed is set while the addresses are in another process. None is charged then.
 	closed atomic.Bool
+
+	// received has the other nodes' counts of addresses that are not in this table. It is nil while sharing is off.
+	received atomic.Pointer[addresses]
+	dropped  dropCounts
 }
 
 // addressPage has the places of some sets. Like a set, it is allocated when it is first needed.
@@ -47,9 +51,10 @@ type addressSet struct {
 // address is one bucket. It has no pointers, so the garbage collector skips it.
 type address struct {
 	key         Key
-	burstFullNS int64 // when the burst will be full again, as in bucket
-	unitNS      int64 // length of the stamps' ticks; negative for fixed windows
-	n           uint8 // runs in use
+	burstFullNS int64      // when the burst will be full again, as in bucket
+	unitNS      int64      // length of the stamps' ticks; negative for fixed windows
+	span        core.Stamp // ticks of a sliding window; 0 from a handover until the next charge
+	n           uint8      // runs in use
 	hits        uint8
 	runs        [addressRuns]core.Run
 }
@@ -89,7 +94,14 @@ func (s *addressSet) find(k Key) *address {
 }
 
 // place returns a way for k, and evicts another address when the set is full. Its mu is held.
-func (t *addresses) place(s *addressSet, k Key) (a *address) {
+func (t *addresses) place(s *addressSet, k Key) *address {
+	a := t.vacate(s)
+	*a = address{key: k}
+	return a
+}
+
+// vacate returns a free way, or that of the address to evict. The caller holds s.mu, and overwrites the way.
+func (t *addresses) vacate(s *addressSet) (a *address) {
 	if s.used < addressWays {
 		a = &s.ways[s.used]
 		s.used++
@@ -104,22 +116,31 @@ func (t *addresses) place(s *addressSet, k Key) (a *address) {
 			a.hits--
 		}
 	}
-	*a = address{key: k}
 	return a
 }
 
-// log returns the address's log under r at tick. The caller stores it with storeLog.
-func (a *address) log(r *Rule, tick core.Stamp) core.Log {
+// expire drops the uses that have left the address's own window, if it knows that. It returns how many remain.
+func (a *address) expire(now Instant) int64 {
 	log := core.LoadLog(a.runs[:a.n:addressRuns])
-	unit := r.unitNS
-	if r.fixed {
-		unit = -unit
+	if w := (addressWindow{a.unitNS, a.span}); w.valid() {
+		log.Expire(w.tick(now), w.span)
 	}
-	if a.unitNS != unit {
-		// The rule's window has changed. What is used counts as used now.
-		log.Restamp(tick + 1)
-		a.unitNS = unit
+	a.storeLog(&log)
+	return log.Used()
+}
+
+// log returns the address's log under r at now, which is tick. The caller stores it with storeLog.
+func (a *address) log(r *Rule, now Instant, tick core.Stamp) core.Log {
+	w := r.addressWindow()
+	changed := a.unitNS != w.unitNS
+	if changed {
+		a.expire(now)
 	}
+	log := core.LoadLog(a.runs[:a.n:addressRuns])
+	if changed {
+		log.Restamp(tick + 1) // the uses that are still in the former window count as used now
+	}
+	a.unitNS, a.span = w.unitNS, w.span
 	if runs := log.Runs(); r.fixed && len(runs) > 0 && int32(runs[len(runs)-1].At-(tick+1)) > int32(r.slack()) {
 		log.Restamp(tick + 1) // the wall clock was set back by more than a window
 	}
@@ -141,10 +162,8 @@ type receipt struct {
 // When the table is closed, it takes nothing and returns a zero Quota.
 func (t *addresses) charge(r *Rule, k Key, now Instant, c, burst int64, take bool, q *Quota) (rc receipt, ok bool) {
 	s := t.set(k, take)
-	tick, offsetNS := r.at(now)
 	if s == nil {
-		r.fillUnused(q)
-		return rc, true
+		return t.peekReceived(r, k, now, c, burst, q)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -155,14 +174,20 @@ func (t *addresses) charge(r *Rule, k Key, now Instant, c, burst int64, take boo
 	a := s.find(k)
 	if a == nil {
 		if !take {
-			r.fillUnused(q)
-			return rc, true
+			return t.peekReceived(r, k, now, c, burst, q)
 		}
 		a = t.place(s, k)
+		t.adopt(a, r, now)
 	} else if a.hits < maxHits {
 		a.hits++
 	}
-	log := a.log(r, tick)
+	return a.charge(r, now, c, burst, take, q)
+}
+
+// charge is addresses.charge for one bucket, whose set is locked.
+func (a *address) charge(r *Rule, now Instant, c, burst int64, take bool, q *Quota) (rc receipt, ok bool) {
+	tick, offsetNS := r.at(now)
+	log := a.log(r, now, tick)
 	account := core.Account{Log: log}
 	wait := r.burstWait(a.burstFullNS, now, burst, q)
 	if lack := c - account.Pool(r.limit); lack > 0 {
@@ -217,18 +242,34 @@ func (t *addresses) settle(r *Rule, k Key, now, heldAt Instant, held, cost int64
 		return // it was evicted in the meantime, and starts anew
 	}
 	tick, _ := r.at(now)
-	log := a.log(r, tick)
-	if at, _ := r.at(heldAt); tick.Before(at+1+r.limit.Span) && !log.Remove(at+1, uint32(held)) {
-		// A handover moves the log and the hold to this process's clock separately, so the hold may seem later.
-		for _, run := range slices.Backward(log.Runs()) {
-			if run.At.Before(at + 1) {
-				log.Remove(run.At, uint32(held))
-				break
-			}
-		}
+	log := a.log(r, now, tick)
+	if at, _ := r.at(heldAt); tick.Before(at + 1 + r.limit.Span) {
+		removeHold(&log, at+1, uint32(held))
 	}
 	log.Add(tick+1, uint32(max(0, min(cost, MaxRequests-log.Used()))), addressRuns)
 	a.storeLog(&log)
+}
+
+// removeHold takes back n tokens that were charged under the stamp at.
+func removeHold(log *core.Log, at core.Stamp, n uint32) {
+	if log.Remove(at, n) {
+		return
+	}
+	// A handover moves the log and the hold to this process's clock separately, so the hold may seem later.
+	for _, run := range slices.Backward(log.Runs()) {
+		if run.At.Before(at) {
+			if log.Remove(run.At, n) {
+				return
+			}
+			break
+		}
+	}
+	// The hold may have been merged into a later run, before which another node's report was inserted.
+	for _, run := range log.Runs() {
+		if at.Before(run.At) && log.Remove(run.At, n) {
+			return
+		}
+	}
 }
 
 // has reports whether k is in the table.

@@ -110,6 +110,9 @@ func (l *Limiter) decide(now Instant, charges []Charge, d *Decision, onlyRefuse 
 		if l.leases != nil {
 			noteUses(steps)
 		}
+		if l.sharing != nil {
+			l.reportAddresses(now, charges, steps, d)
+		}
 	} else {
 		l.rollBack(now, charges, steps)
 		l.fillRefused(now, charges, steps, d)

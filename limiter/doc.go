@@ -112,8 +112,8 @@
 // authority is expected to respond soon. A refusal marks the key until used quota comes back, or for half a second when
 // other nodes hold tokens. Package lease has the state machine for this, and package redis the client.
 //
-// Each node leases a part of a burst limit, see burst_limiter.go. Client addresses are counted by each node
-// for itself.
+// Each node leases a part of a burst limit, see burst_limiter.go. Each node decides alone about client addresses,
+// and may report to the others what it has admitted: see address_share.go.
 //
 // While the authority does not answer, nodes spend the tokens that they have, for at most 10 s after their last contact
 // ([lease.FenceAfter]). With the setting partition: strict they then reject requests. With partition: available each

@@ -19,7 +19,7 @@ type Key [2]uint64
 // ofAddress reports whether k came from KeyAddr or KeyValue.
 func (k Key) ofAddress() bool { return k[1]&1 != 0 }
 
-// IsLocal reports whether each node counts k for itself, in the table of addresses.
+// IsLocal reports whether each node decides alone about k, in the table of addresses.
 func (k Key) IsLocal() bool { return k.ofAddress() }
 
 // ofValue reports whether k came from KeyValue.

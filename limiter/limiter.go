@@ -30,6 +30,8 @@ type Options struct {
 	// Cluster says which nodes share the limits. Zero: none. All nodes need the same Secret; otherwise each
 	// counts for itself.
 	Cluster ClusterOptions
+	// AddressPeers get the counts of addresses while [Limiter.ShareAddresses] is on. They need the same Secret.
+	AddressPeers AddressPeers
 }
 
 // Limiter has the buckets and decides. It lives as long as the process: a reload of the configuration brings
@@ -39,8 +41,9 @@ type Limiter struct {
 	clock     func() Instant
 	keys      *table
 	addresses *addresses
-	leases    *leaseClient  // nil: the authority of every key is in this process
-	durable   *durableStore // nil: nothing is kept on disk, or leases does that
+	sharing   *addressSharing // nil: there are no AddressPeers
+	leases    *leaseClient    // nil: the authority of every key is in this process
+	durable   *durableStore   // nil: nothing is kept on disk, or leases does that
 
 	handover atomic.Pointer[Handover] // nil: this process decides; see Handover
 
@@ -68,6 +71,9 @@ func New(o Options) *Limiter {
 		keys:          newTable(cmp.Or(o.MaxKeys, 1<<21)),
 		addresses:     newAddresses(cmp.Or(o.MaxAddresses, 1<<20)),
 		importedRules: map[string]*Rule{},
+	}
+	if o.AddressPeers != nil {
+		l.sharing = &addressSharing{peers: o.AddressPeers, outbox: outbox{filled: wait.NewSignal()}}
 	}
 	if o.Cluster.any() {
 		l.leases = newLeaseClient(l.clock, &o.Cluster, o.Durable.Dir != "")
@@ -103,6 +109,9 @@ func (l *Limiter) Run(ctx context.Context) error {
 	}
 	if l.durable != nil {
 		sources.Go(func() { _ = l.durable.run(ctx) }) // it has logged the error
+	}
+	if l.sharing != nil {
+		sources.Go(func() { l.sendAddresses(ctx) })
 	}
 	if drill {
 		defer l.drillFlood(ctx)()

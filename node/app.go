@@ -164,6 +164,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		return nil, err
 	}
 	a.gossip.ShareLimits(a.limits.Fingerprint())
+	a.gossip.ReceiveAddresses(a.limits.ReceiveAddresses)
 	a.upstreams = upstream.NewRegistry(upstream.Options{TLS: a.certs.Service, Log: log})
 
 	if a.logins, err = a.newLogins(doc); err != nil {

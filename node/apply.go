@@ -52,6 +52,7 @@ func (a *app) use(doc *conf.Document) (kept *proxy.Prepared, problems conf.Probl
 	a.served.handOver(objects)
 	a.level.Set(logLevel(doc.Logs.Level))
 	a.captures.apply(doc)
+	a.limits.ShareAddresses(doc.Limits.ShareAddresses)
 	if doc.Traces != nil {
 		a.logs.tracer.Sample(float64(doc.Traces.Sample))
 	}

@@ -41,6 +41,7 @@ func (a *app) newLimits(doc *conf.Document) (*limiter.Limiter, error) {
 		Waited: a.metrics.Timing("sluice_limit_wait_seconds"), RedisTook: a.metrics.Timing("sluice_redis_seconds"),
 	}}
 	if c := doc.Cluster; c != nil {
+		o.AddressPeers = a.gossip.AddressPeers()
 		o.Cluster.Peers = a.gossip.Peers()
 		o.Cluster.Nodes = c.Nodes
 		o.Cluster.Prefix = "sluice:" + c.Label

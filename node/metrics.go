@@ -97,6 +97,9 @@ func (a *app) collectLimits(emit telemetry.Emit) {
 	}
 	emit("sluice_limit_messages_dropped_total", float64(s.Garbled), "garbled")
 	emit("sluice_limit_messages_dropped_total", float64(s.Dropped), "full")
+	for reason, count := range a.limits.DroppedAddressCounts() {
+		emit("sluice_limit_address_counts_dropped_total", float64(count), reason)
+	}
 	if a.startConfig.Redis != nil {
 		emit("sluice_redis_up", number(s.RedisUp))
 		emit("sluice_redis_errors_total", float64(s.RedisFails))

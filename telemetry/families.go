@@ -70,6 +70,7 @@ var families = []Family{
 	{"sluice_kubernetes_leader", typeGauge, nil, "1 on the node that writes the status of objects and the Services of Gateways."},
 	{"sluice_kubernetes_routes", typeGauge, nil, "Routes that come from objects: one for each match of each rule."},
 	{"sluice_kubernetes_translations_total", typeCounter, nil, "Translations of all objects. A change of endpoints needs none."},
+	{"sluice_limit_address_counts_dropped_total", typeCounter, []string{"reason"}, "Requests, by their cost, that limits.share_addresses has not sent (full, unsent) or not counted on receipt (off, late, other_window, evicted); garbled counts messages."},
 	{"sluice_limit_authority", typeGauge, []string{"state"}, "1 for the authority of limits: local, redis, home (owner nodes) or none."},
 	{"sluice_limit_decisions_total", typeCounter, []string{"policy", "result", "zone"}, "Rate limit decisions: result is admit, refuse, shadow, bypass or exempt, zone is green, amber or red."},
 	{"sluice_limit_durable", typeGauge, nil, "1 while used quota is written to disk, 0 while the disk fails: after a crash, quotas would then restart at zero. Absent when limits.durable is off."},

@@ -148,6 +148,7 @@ func TestCheckProductionNoticesEachPartOfTheExample(t *testing.T) {
 		{"waf", "detector", "waf", 0},
 		{"listeners[0]", "min_rate", "listeners[0]", 0},
 		{"auth", "super_admin_permission", "auth", 0},
+		{"limits", "share_addresses", "limits", 0},
 		{"cors", "", "cors", 0},
 		{"services.items", "capacity", "services.items", 0},
 		{"services.items", "openapi", "services.items", 0},
@@ -197,6 +198,7 @@ func TestCheckProductionNamesOnlyWhatIsNotDecided(t *testing.T) {
 	result, _ := checkProduction(t, mapping(t, `
 listeners: [{address: ":8080", timeout: {body: 1m}}]
 waf: {detector: {mode: observe}}
+limits: {share_addresses: false}
 services:
   items.v2: &items {upstreams: ["http://127.0.0.1:8000"], openapi: {url: auto, validate: report}}
   queued: {<<: *items, capacity: 40}

@@ -15,6 +15,8 @@ import (
 const (
 	// LastRelease is the newest release.
 	LastRelease = "7d16e93"
+	// Release08 is 0.8.0. It is the last release that cannot share the counts of addresses.
+	Release08 = "7d16e93"
 	// Release07 is 0.7.0. It is the last release that has no side limits, does not report who holds the slots of a
 	// service, and bans a subject across tenants.
 	Release07 = "60e6cc9"

@@ -155,7 +155,7 @@ func (p *acceptance) useUp(client *testkit.Client, limit int, path string, optio
 	}
 }
 
-// Callers without a tenant have the fallback limit, which each node counts for itself. A super admin has no limit.
+// Callers without a tenant have the fallback limit. A super admin has no limit.
 func (p *acceptance) checkFallbackLimitAndExemption() {
 	client := p.Public("127.0.0.11", nil) // one connection stays with one node
 	p.useUp(client, 100, "/public/info")

@@ -57,7 +57,7 @@ func inject(a *actor) {
 func flood(a *actor) {
 	_, got := a.attack(30, 100, get("/public/info"))
 	a.wantOnly(got, http.StatusOK, http.StatusTooManyRequests)
-	if limit := 100 * len(a.Nodes); got[http.StatusOK] > limit { // each node counts anonymous callers for itself
+	if limit := 100 * len(a.Nodes); got[http.StatusOK] > limit { // a volley can get the limit from each node
 		a.t.Errorf("the anonymous limit has admitted %d requests, want at most %d", got[http.StatusOK], limit)
 	}
 }

@@ -85,6 +85,10 @@ var suites = []suite{{
 	about: "Quotas hold through changes and faults of a simulated cluster.",
 	steps: []step{{dir: "loadtest/sim", skip: "ManyProcesses"}},
 }, {
+	name: "addresses", minutes: 1,
+	about: "Shared counts of addresses have no request twice, or outside its window.",
+	steps: []step{{dir: "node/member", run: "NoSharedRequest"}, {dir: "limiter", run: "AddressMessages|AMillionAddresses"}},
+}, {
 	name: "lives", minutes: 3, needs: []string{prebuilt, olderReleases},
 	about: "They also hold with real processes, and through upgrades from releases and back.",
 	steps: []step{{dir: "loadtest/limits/life"}},

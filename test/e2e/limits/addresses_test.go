@@ -1,0 +1,84 @@
+package limits
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+
+	"sluice/internal/testkit"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
+)
+
+// A request to /peek costs more than the limit. So it is rejected, and shows the anonymous count without changing it.
+const sharedAddressesConfig = `
+node: {name: {{.Name}}, data_dir: "{{.Dir}}"}
+listeners: [{address: "{{.Listen}}", trusted_proxies: [127.0.0.1/32]}]
+admin: {address: "{{.Admin}}"}
+cluster: {bind: "{{.Gossip}}", join: [{{.Peers}}], secret: "{{.Secret}}", nodes: {{.Nodes}}}
+limits: { {{.Limits}} }
+routes:
+  - {path: /open, respond: ok, auth: none, cost: 1}
+  - {path: /peek, respond: ok, auth: none, cost: 101}
+  - {path: /shop, respond: ok, auth: none, cost: 1, limit: {requests: 1, by: "cookie:session"}}
+`
+
+func TestAddressesAreSharedBesideANodeThatCannot(t *testing.T) {
+	t.Parallel()
+	c := testkit.NewCluster(t, testkit.ClusterOptions{
+		Nodes: 3, Config: sharedAddressesConfig, Vars: map[string]any{"Limits": ""},
+	})
+	first, second, older := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+	first.Vars["Limits"] = "share_addresses: true"
+	older.Command.Path = testkit.Released(t, testkit.Release08)
+	c.StartTogether()
+	gateways.AwaitMembers(t, c.Nodes)
+
+	get := func(g *testkit.Gateway, path string) *testkit.Response {
+		return g.Client(t).Get(path, testkit.Header("X-Forwarded-For", "198.51.100.1"),
+			testkit.Header("Cookie", "session=a"), testkit.Header("Connection", "close"))
+	}
+	awaitRemaining := func(g *testkit.Gateway, want string) {
+		t.Helper()
+		testkit.Eventually(t, testkit.Timeout, func() error {
+			if got := get(g, "/peek").Header.Get("X-RateLimit-Remaining"); got != want {
+				return fmt.Errorf("%s has %q remaining, want %s", g.Name, got, want)
+			}
+			return nil
+		})
+	}
+	awaitDropped := func(g *testkit.Gateway, reason string) {
+		t.Helper()
+		name := fmt.Sprintf("sluice_limit_address_counts_dropped_total{reason=%q}", reason)
+		testkit.Await(t, name, func() bool { return gateways.Metric(t, g, name) == 1 })
+	}
+
+	// The second node counts alone until its file has the setting, too.
+	get(first, "/open").Want(http.StatusOK)
+	awaitDropped(first, "unsent")
+	awaitDropped(second, "off")
+	awaitRemaining(second, "100")
+	second.WriteConfig(t, sharedAddressesConfig, map[string]any{"Limits": "share_addresses: true"})
+	if out, code := cli.Combined(t, "reload", "-c", second.Config); code != 0 {
+		t.Fatalf("reload: exit %d: %s", code, out)
+	}
+
+	get(first, "/shop").Want(http.StatusOK)
+	awaitRemaining(second, "99")
+	get(first, "/open").Want(http.StatusOK) // the cookie's report leaves no later than this one
+	awaitRemaining(second, "98")
+	get(second, "/shop").Want(http.StatusTooManyRequests)
+	get(older, "/shop").Want(http.StatusOK)
+
+	gateways.Upgrade(t, second)
+	gateways.AwaitOneProcess(t, second)
+	gateways.AwaitMembers(t, c.Nodes)
+	get(second, "/open").Want(http.StatusOK)
+	get(first, "/open").Want(http.StatusOK)
+	awaitRemaining(first, "95")
+	awaitRemaining(second, "96")
+	awaitRemaining(older, "99")
+	if got := gateways.Metric(t, older, `sluice_gossip_dropped_total{reason="unknown_topic"}`); got != 0 {
+		t.Errorf("the older node got %v messages that it does not know", got)
+	}
+}
