@@ -135,7 +135,7 @@ func TestCheckProductionNoticesEachPartOfTheExample(t *testing.T) {
 		{"admin", "token", "admin", 1},
 		{"node", "drain_delay", "node", 1},
 		{"node", "data_dir", "node", 1},
-		{"cluster", "", "cluster", 1},
+		{"cluster", "", "cluster limits.share_addresses", 1}, // the gap, and the advice that sharing needs it
 		{"cluster", "nodes", "cluster", 1},
 		{"store", "", "store", 1},
 		{"redis", "", "redis", 0},

@@ -151,8 +151,8 @@ func TestOnlyNodesThatCanUseThemGetCountsOfAddresses(t *testing.T) {
 	}
 }
 
-// addressLife plays requests, reloads and upgrades. A client makes eight requests, and its request i costs 4^i. So digit
-// i of the client's count in base 4 shows how often a node counts that request.
+// addressLife plays requests, reloads and upgrades. A client makes eight requests, and its request i costs 4^i. So
+// digit i of the client's count in base 4 shows how often a node counts that request.
 type addressLife struct {
 	*addressCluster
 	random   *rand.Rand
@@ -256,7 +256,7 @@ func (l *addressLife) judge(n *addressNode) {
 	})
 }
 
-// inWindow reports whether a reading of a wall clock is in the node's present window. A sliding one is longer by margin.
+// inWindow reports whether a wall clock time is in the node's present window. A sliding one is longer by margin.
 func (n *addressNode) inWindow(at time.Time, margin time.Duration) bool {
 	now, window := time.Now().Add(n.skew), n.limit.Per.Std()
 	if n.limit.Window == "fixed" {

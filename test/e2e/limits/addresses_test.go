@@ -12,7 +12,7 @@ import (
 
 // A request to /peek costs more than the limit. So it is rejected, and shows the anonymous count without changing it.
 const sharedAddressesConfig = `
-node: {name: {{.Name}}, data_dir: "{{.Dir}}"}
+node: {name: {{.Name}}, data_dir: "{{.Dir}}/data"}
 listeners: [{address: "{{.Listen}}", trusted_proxies: [127.0.0.1/32]}]
 admin: {address: "{{.Admin}}"}
 cluster: {bind: "{{.Gossip}}", join: [{{.Peers}}], secret: "{{.Secret}}", nodes: {{.Nodes}}}

@@ -87,7 +87,10 @@ var suites = []suite{{
 }, {
 	name: "addresses", minutes: 1,
 	about: "Shared counts of addresses have no request twice, or outside its window.",
-	steps: []step{{dir: "node/member", run: "NoSharedRequest"}, {dir: "limiter", run: "AddressMessages|AMillionAddresses"}},
+	steps: []step{
+		{dir: "node/member", run: "NoSharedRequest"},
+		{dir: "limiter", run: "AddressMessages|AMillionAddresses"},
+	},
 }, {
 	name: "lives", minutes: 3, needs: []string{prebuilt, olderReleases},
 	about: "They also hold with real processes, and through upgrades from releases and back.",
