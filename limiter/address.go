@@ -119,10 +119,22 @@ func (t *addresses) vacate(s *addressSet) (a *address) {
 	return a
 }
 
+// forgetWrapped drops uses that are so old that their stamps seem to lie ahead, which takes 25 days in a short window.
+// Nothing sweeps this table, so a quiet node keeps an address for that long.
+func (a *address) forgetWrapped(tick core.Stamp) {
+	if a.unitNS > 0 && a.n > 0 && int32(a.runs[0].At-tick) > slidingSlack {
+		a.n = 0
+	}
+}
+
 // expire drops the uses that have left the address's own window, if it knows that. It returns how many remain.
 func (a *address) expire(now Instant) int64 {
+	w := addressWindow{a.unitNS, a.span}
+	if a.n > 0 {
+		a.forgetWrapped(w.tick(now))
+	}
 	log := core.LoadLog(a.runs[:a.n:addressRuns])
-	if w := (addressWindow{a.unitNS, a.span}); w.valid() {
+	if w.valid() {
 		log.Expire(w.tick(now), w.span)
 	}
 	a.storeLog(&log)
@@ -135,6 +147,8 @@ func (a *address) log(r *Rule, now Instant, tick core.Stamp) core.Log {
 	changed := a.unitNS != w.unitNS
 	if changed {
 		a.expire(now)
+	} else {
+		a.forgetWrapped(tick)
 	}
 	log := core.LoadLog(a.runs[:a.n:addressRuns])
 	if changed {

@@ -59,8 +59,10 @@ func (a *address) accepts(w addressWindow) bool {
 
 // insert adds the tokens of r under the stamp at, even beyond the limit.
 func (a *address) insert(r *addressReport, at core.Stamp, now Instant, scratch []core.Run) {
+	tick := r.window.tick(now)
+	a.forgetWrapped(tick)
 	log := core.LoadLog(append(scratch, a.runs[:a.n]...))
-	log.Expire(r.window.tick(now), r.window.span)
+	log.Expire(tick, r.window.span)
 	tokens := max(0, min(r.tokens, MaxRequests-log.Used()))
 	log.Put(at, uint32(tokens), addressRuns)
 	a.n = uint8(copy(a.runs[:], log.Runs()))

@@ -76,6 +76,22 @@ func (n *sharingNode) wantDropped(want map[string]int64) {
 	}
 }
 
+func TestAnAddressThatReturnsAfterWeeksHasItsWholeLimit(t *testing.T) {
+	r := compile(t, "login", per(5, time.Minute))
+	for days := 1; days <= 120; days++ {
+		a, b := newSharingNode(t, 100), newSharingNode(t, 100)
+		a.admits(r, 1, 5)
+		a.tell(b)
+		later := start.after(time.Duration(days) * 24 * time.Hour)
+		a.now, b.now = later, later
+		if !a.admits(r, 1, 2) {
+			t.Fatalf("the address is rejected after %d days", days)
+		}
+		a.tell(b)
+		b.wantRemaining(r, 1, 3)
+	}
+}
+
 func TestOnlyFinalUsesOfAddressesAreShared(t *testing.T) {
 	a, b := newSharingNode(t, 0), newSharingNode(t, 0)
 	r := compile(t, "wide", conf.Limit{Requests: 10, Burst: &conf.Burst{Rate: 1, Size: 3}})

@@ -185,8 +185,10 @@ func (r *Rule) slack() core.Stamp {
 	if r.fixed {
 		return 1
 	}
-	return 1 << 20
+	return slidingSlack
 }
+
+const slidingSlack = 1 << 20
 
 // sameTicks reports whether stamps of r and o have the same meaning.
 func (r *Rule) sameTicks(o *Rule) bool { return r.unitNS == o.unitNS }
