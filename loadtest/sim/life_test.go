@@ -12,7 +12,7 @@ import (
 func TestLives(t *testing.T) {
 	long.Test(t)
 	for s := range seeds(t, 24, livesShare) {
-		playLife(t, s)
+		playLife(t, life.Generate(s))
 	}
 }
 
@@ -38,28 +38,47 @@ func TestTriples(t *testing.T) {
 	}
 }
 
+// sixTenants returns a life with only its first six tenants. With more, its seed would give other requests than those
+// that found a fault.
+func sixTenants(l life.Life) life.Life {
+	l.Tenants = l.Tenants[:6]
+	return l
+}
+
 func TestFoundLives(t *testing.T) {
 	long.Test(t)
-	playLife(t, 26)   // a node left while a take was in flight, and never reported that it had returned its tokens
-	playLife(t, 270)  // a new process spent its own share, although its copy of the table had no tokens left
-	playLife(t, 275)  // a grant that was on its way when all nodes stopped stayed written off
-	playLife(t, 1028) // a journal lacked a return that Redis had, and Redis was lost
-	playLife(t, 1386) // a tenant with a credit was rejected during a fault, because its quota had been used up
-	playLife(t, 1588) // the heartbeat of a joining node took the majority from Redis
-	playLife(t, 1942) // a node without a copy serves its share to a tenant that is far beyond its lowered quota
+	// a node left while a take was in flight, and never reported that it had returned its tokens
+	playLife(t, sixTenants(life.Generate(26)))
+	// a new process spent its own share, although its copy of the table had no tokens left
+	playLife(t, sixTenants(life.Generate(270)))
+	// a grant that was on its way when all nodes stopped stayed written off
+	playLife(t, sixTenants(life.Generate(275)))
+	// a journal lacked a return that Redis had, and Redis was lost
+	playLife(t, sixTenants(life.Generate(1028)))
+	// a tenant with a credit was rejected during a fault, because its quota had been used up
+	playLife(t, sixTenants(life.Generate(1386)))
+	// the heartbeat of a joining node took the majority from Redis
+	playLife(t, sixTenants(life.Generate(1588)))
+	// a node without a copy serves its share to a tenant that is far beyond its lowered quota
+	playLife(t, sixTenants(life.Generate(1942)))
 
-	playLife(t, 1798702422001793) // four nodes joined three, which then took themselves for a minority
+	// four nodes joined three, which then took themselves for a minority
+	playLife(t, sixTenants(life.Generate(1798702422001793)))
 }
 
 func TestFoundRoughLives(t *testing.T) {
 	long.Test(t)
-	playWithSaves(t, life.Rough(107)) // a reply to a report made nodes forget a write-off, so that it was billed
-	playWithSaves(t, life.Rough(217)) // an owner is killed soon after it has taken a credit's use from the database
+	// a reply to a report made nodes forget a write-off, so that it was billed
+	playWithSaves(t, sixTenants(life.Rough(107)))
+	// an owner is killed soon after it has taken a credit's use from the database
+	playWithSaves(t, sixTenants(life.Rough(217)))
 
-	playWithSaves(t, life.Rough(1798691642000132)) // Redis starts empty, and then goes back to a snapshot from before
-	playWithSaves(t, life.Rough(1131000331))       // a report met a new term, and Remaining lacked its uses
+	// Redis starts empty, and then goes back to a snapshot from before
+	playWithSaves(t, sixTenants(life.Rough(1798691642000132)))
+	// a report met a new term, and Remaining lacked its uses
+	playWithSaves(t, sixTenants(life.Rough(1131000331)))
 
-	abandoned := life.Rough(198) // a node crashes, comes back without its disk, and is removed
+	abandoned := sixTenants(life.Rough(198)) // a node crashes, comes back without its disk, and is removed
 	playWithSaves(t, abandoned)
 	abandoned.Rest = 26 * time.Second // its lease must be free by then
 	playWithSaves(t, abandoned)
@@ -128,9 +147,8 @@ func playMonth(t *testing.T, seed uint64, processes int) {
 	}
 }
 
-func playLife(t *testing.T, seed uint64) {
+func playLife(t *testing.T, l life.Life) {
 	t.Helper()
-	l := life.Generate(seed)
 	play(t, l, startLife(l))
 }
 

@@ -38,6 +38,7 @@ type Tier struct {
 // Tiers returns the tiers at the start of a life.
 func Tiers() map[string]Tier {
 	return map[string]Tier{
+		"small":      {Requests: 150}, // too small for a lease, and 1 % of it is one request
 		"standard":   {Requests: 1000},
 		"premium":    {Requests: 5000},
 		"enterprise": {Requests: 10000},
@@ -161,6 +162,7 @@ func Generate(seed uint64) Life {
 		{Name: "trial", Tier: "trial"},
 		{Name: "metered", Tier: "metered"},
 		{Name: "prepaid", Tier: "prepaid", Credit: 1000},
+		{Name: "small", Tier: "small"},
 	}
 	kinds := planned
 	if rnd.IntN(2) == 0 {

@@ -64,6 +64,9 @@ func TestALifeOfTwoVersions(t *testing.T) {
 		for _, l := range []Life{{Redis: true}, {}, {Redis: true, Strict: true}, {Strict: true}} {
 			l.Nodes = 4
 			l.Tenants = []Tenant{{Name: "hourly", Tier: "premium"}, {Name: "monthly", Tier: "pro"}}
+			if commit == testkit.LastRelease {
+				l.Tenants = append(l.Tenants, Tenant{Name: "small", Tier: "small"})
+			}
 			l.OnlyCheap = commit == "30eff10" // that release rejects the last costly request
 			l.Changes = []Change{
 				{Kind: Upgrade, Nodes: []int{0, 1}}, {Kind: ReplaceNodes, Nodes: []int{0, 2}},
