@@ -19,6 +19,7 @@ type memoryCluster struct {
 	mu      sync.Mutex
 	members []*memoryPeer
 	slow    time.Duration // delay of each message
+	sent    func([]byte)  // sees each message, with mu held; may be nil
 }
 
 // memoryPeer is one node of a memoryCluster.
@@ -49,6 +50,9 @@ func (p *memoryPeer) Members() (to []lease.Member, left []uint32) {
 func (p *memoryPeer) Send(to lease.Member, payload []byte, _ bool) error {
 	p.cluster.mu.Lock()
 	defer p.cluster.mu.Unlock()
+	if p.cluster.sent != nil {
+		p.cluster.sent(payload)
+	}
 	for _, m := range p.cluster.members {
 		if m.self == to && !m.gone && !p.gone {
 			d := delivery{p.self, slices.Clone(payload)}

@@ -12,6 +12,8 @@ type authority interface {
 	answersSoon(now Instant) bool
 	// seemsFailed reports whether it, or a node, has stopped responding. Otherwise a late reply for the key will come.
 	seemsFailed(now Instant, k Key) bool
+	// sharesOneCall reports whether the takes of all keys go out in one call, so a report rides with any request.
+	sharesOneCall() bool
 	// tick does what is due without input.
 	tick(now Instant)
 	// flushed reports whether the authority and its copies have all takes, or it does not answer.

@@ -36,7 +36,8 @@
 //
 //	holder       gets tokens for local buckets, one lease for each key (lease.go). It spends until its fence
 //	             (fence.go), keeps a stock (stock.go) and refills it (refill.go), lets requests wait (waiting.go),
-//	             asks others for their tokens (recall.go), and goes on without an authority (own_share.go)
+//	             reports the uses of small quotas (reports.go), asks others for their tokens (recall.go), and goes on
+//	             without an authority (own_share.go)
 //	tallies      gossips how much of each limit is used (tally.go)
 //	journal      the changes that are not on disk yet; restores the saved state at a start (saved.go)
 //

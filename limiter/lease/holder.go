@@ -41,6 +41,7 @@ type holder struct {
 	urgent    queue          // with a take to send that requests wait for
 	later     queue          // with another take to send
 	batch     queue          // with a take that can wait: see refill.go
+	reports   queue          // with uses to report by the next tick: see reports.go
 	recalling queue          // that have recalled tokens, and will send another take
 	waiting   []waitingLease // whose local buckets wait for a reply, oldest first
 }

@@ -225,6 +225,7 @@ const TickEvery = 40 * time.Millisecond
 
 // Tick does what is due without input.
 func (n *Node) Tick(now Instant) {
+	n.holder.sendReports(now)
 	n.survey()
 	n.holder.fallBack(now)
 	n.holder.respondOverdue(now)

@@ -35,6 +35,8 @@ func (c *ownerClient) seemsFailed(now Instant, k Key) bool {
 	return c.view.missesPeer(now, c.view.keepers(k))
 }
 
+func (c *ownerClient) sharesOneCall() bool { return false }
+
 func (c *ownerClient) tick(now Instant) {
 	c.touchOwners(now)
 	c.takeover.grantsIn(now) // the hold-down begins with the term, not with the first take

@@ -344,6 +344,8 @@ func (r *redisClient) seemsFailed(now Instant, _ Key) bool {
 	return r.redis.down || r.view.missesPeer(now, nil)
 }
 
+func (r *redisClient) sharesOneCall() bool { return true }
+
 func (r *redisClient) tick(Instant) { r.departure.handOnCopies() }
 
 func (r *redisClient) flushed(Instant) bool {

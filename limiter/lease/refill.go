@@ -19,7 +19,7 @@ const (
 	forgetAfter  = 3 * time.Minute  // beyond the window: when a lease without tokens and uses is dropped
 )
 
-// Used says that requests have spent local tokens of a key. Call it within a tick of the first use after
+// Used says that requests have spent local tokens of a key. Call it before the Tick that follows the first use after
 // LocalBucket.TakeUses, and at once when Response.RefillAfter tokens are spent.
 func (h *holder) Used(now Instant, k Key) {
 	l := h.leases.get(k)
@@ -32,6 +32,10 @@ func (h *holder) Used(now Instant, k Key) {
 	h.tallies.changed(l.tally)
 	if h.leaving {
 		h.returnAll(now, l) // the process may be killed at any moment
+	}
+	if h.reportMayWait(now, l) {
+		h.collectReport(now, l)
+		return
 	}
 	h.schedule(now, l)
 }
