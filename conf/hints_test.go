@@ -30,6 +30,27 @@ func TestCommonGuessesGetTheirOwnHint(t *testing.T) {
 	}
 }
 
+func TestALimitThatCostZeroTurnsOffIsNamed(t *testing.T) {
+	for settings, want := range map[string]string{
+		"limit: {requests: 5}":                               "counts nothing",
+		"limit: {requests: 5, concurrent: 2}":                "limits only concurrent requests",
+		"limit: {requests: 5, cost: 1}":                      "",
+		"limit: {requests: 5}, mcp: {tools: {a: {cost: 1}}}": "",
+		"limit: none": "",
+	} {
+		d, problems := Parse("sluice.yaml", []byte(fileWithRoutes("/a, cost: 0, "+settings)), nil)
+		got := ""
+		for _, p := range problems {
+			if p.Advisory && p.Path == "routes[0].limit" {
+				got = p.Message
+			}
+		}
+		if d == nil || (got == "") != (want == "") || !strings.Contains(got, want) {
+			t.Errorf("%s: got %v, want %q", settings, problems, want)
+		}
+	}
+}
+
 func TestAnOpenRouteWithoutALimitIsToldOfCostZero(t *testing.T) {
 	const limited = "/*, limit: {requests: 1} | "
 	for routes, want := range map[string]bool{
@@ -42,7 +63,7 @@ func TestAnOpenRouteWithoutALimitIsToldOfCostZero(t *testing.T) {
 		"/a, auth: none, limit: none, cost: 1":         false,
 	} {
 		_, problems := Parse("sluice.yaml", []byte(fileWithRoutes(routes)), nil)
-		if strings.Contains(fmt.Sprint(problems), "cost: 0") != want {
+		if strings.Contains(fmt.Sprint(problems), "`limit: none, cost: 0`") != want {
 			t.Errorf("%s: got %v, want cost: 0 in it: %t", routes, problems, want)
 		}
 	}

@@ -20,6 +20,7 @@ func (r *Route) Conditions() string {
 type routeMove struct {
 	from     int // in the file before the edit
 	requests requestSet
+	added    bool // an added route has taken them from an unchanged one
 }
 
 // These keep the time linear if a large edit changes routes that all overlap. A step visits one entry or one branch.
@@ -36,20 +37,23 @@ var usualMethods = []string{http.MethodGet, http.MethodPost, http.MethodPut, htt
 // finds all of them, unless it is exhausted.
 type moveSearch struct {
 	before, after *precedence
-	steps         int // that are left
+	edited        *Document // has the routes of after
+	steps         int       // that are left
 	found         []routeMove
 }
 
 func (m *moveSearch) exhausted() bool { return m.steps <= 0 || len(m.found) >= maxMoves }
 
-// openingMoves returns the moves that let further callers in, and whether these are all. It leaves out what an added
-// route takes from an unchanged one: the new file has both, so [validator.narrowerRoutes] compares them.
-func openingMoves(before, after []Route) (moves []routeMove, complete bool) {
+// openingMoves returns the moves that let further callers in, and whether these are all. What an added route takes
+// from an unchanged one counts only if that one forbids it, because [validator.narrowerRoutes] compares the others.
+func openingMoves(before []Route, edited *Document) (moves []routeMove, complete bool) {
+	after := edited.Routes
 	displaced, isNew := displacedRoutes(before, after)
-	if len(displaced) == 0 {
+	mayLiftDenial := len(isNew) > 0 && slices.ContainsFunc(before, func(r Route) bool { return r.forbids() })
+	if len(displaced) == 0 && !mayLiftDenial {
 		return nil, true
 	}
-	m := moveSearch{before: newPrecedence(before), after: newPrecedence(after)}
+	m := moveSearch{before: newPrecedence(before), after: newPrecedence(after), edited: edited}
 	m.steps = baseSteps + stepsPerRoute*(len(before)+len(after))
 	// A search finds only wider and later entries, so it runs from both sides.
 	pairs := map[int][]entryPair{}  // by the route after the edit
@@ -132,24 +136,44 @@ func (m *moveSearch) addOpenings(pairs []entryPair, displaced map[int]bool, same
 	continues := func(p entryPair) bool { return displaced[p.from.route] && losesNothing(p) }
 	wasEdited := samePlace || slices.ContainsFunc(pairs, continues)
 	for _, p := range pairs {
-		concernsEdit := wasEdited || displaced[p.from.route]
-		if concernsEdit && !m.exhausted() && !losesNothing(p) {
-			m.add(p)
+		added := !wasEdited && !displaced[p.from.route]
+		if added && (!m.before.routes[p.from.route].forbids() || m.edited.writesAccessRule(p.to.route)) {
+			continue
+		}
+		if !m.exhausted() && !losesNothing(p) {
+			m.add(p, added)
 		}
 	}
 }
 
+// forbids reports whether r exists to deny access. A 404 usually stands for the paths that have no route yet.
+func (r *Route) forbids() bool {
+	denials := []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusMethodNotAllowed}
+	return r.Respond != nil && slices.Contains(denials, r.Respond.Status)
+}
+
+// writesAccessRule reports whether route i says whom it admits, if only by an opt-out such as require: [].
+func (d *Document) writesAccessRule(i int) bool {
+	for _, s := range routeSettings {
+		at := keyPath(indexPath("routes", i), s.key)
+		if s.role.Has(Access) && (d.given[at] || d.decided[at]) {
+			return true
+		}
+	}
+	return false
+}
+
 // add adds the requests of a pair. If they have any method, it also adds each usual method that has moved.
-func (m *moveSearch) add(p entryPair) {
+func (m *moveSearch) add(p entryPair, added bool) {
 	both := p.from.intersect(&p.to.requestSet)
-	m.found = append(m.found, routeMove{p.from.route, both})
+	m.found = append(m.found, routeMove{p.from.route, both, added})
 	if both.method != "" {
 		return
 	}
 	for _, method := range usualMethods {
 		both.method = method
 		if m.moves(&both, p) {
-			m.found = append(m.found, routeMove{p.from.route, both})
+			m.found = append(m.found, routeMove{p.from.route, both, added})
 		}
 	}
 }

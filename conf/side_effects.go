@@ -21,6 +21,7 @@ type SideEffects struct {
 type opening struct {
 	from     *formerRoute
 	requests requestSet
+	added    bool // as in [routeMove]
 }
 
 // formerRoute is a copy of a route, so that its document can be freed.
@@ -31,7 +32,7 @@ type formerRoute struct {
 
 // With returns e and the possible side effects of one more edit.
 func (e SideEffects) With(before, after *Document) SideEffects {
-	moves, complete := openingMoves(before.Routes, after.Routes)
+	moves, complete := openingMoves(before.Routes, after)
 	former := map[int]*formerRoute{}
 	var openings []opening
 	for _, m := range moves {
@@ -39,7 +40,7 @@ func (e SideEffects) With(before, after *Document) SideEffects {
 			route := before.Routes[m.from]
 			former[m.from] = &formerRoute{route, cmp.Or(before.written[indexPath("routes", m.from)+".path"], route.Path)}
 		}
-		openings = append(openings, opening{former[m.from], m.requests})
+		openings = append(openings, opening{former[m.from], m.requests, m.added})
 	}
 	openings = append(openings, e.openings...)
 	e.incomplete = e.incomplete || !complete || len(openings) > maxMoves
@@ -75,7 +76,8 @@ func (e SideEffects) In(d *Document) (left SideEffects, warnings Problems) {
 		left.tenantHeader, left.shownHeader = e.tenantHeader, e.shownHeader
 		warnings = append(warnings, d.Advice(tenantHeaderPath,
 			"a client's own "+e.shownHeader+" now reaches the services, so it can pose as any tenant to one that reads it",
-			"until all services read the new name, add `set_headers: {"+e.shownHeader+`: ""}`+"` to their routes"))
+			"until all services read the new name, add `request: {headers: {set: {"+e.shownHeader+`: "{tenant}"}}}`+
+				"` to their routes; with auth: none, write `remove: ["+e.shownHeader+"]` in place of set"))
 	}
 	for i, l := range d.Listeners {
 		at := indexPath("listeners", i) + ".tls.client"
@@ -107,8 +109,17 @@ func (d *Document) forwardsHeader(name string) bool {
 		return false
 	}
 	return d.Kubernetes != nil || slices.ContainsFunc(d.Routes, func(rt Route) bool {
-		return rt.Service != "" && !slices.ContainsFunc(sortedKeys(rt.SetHeaders), isIt)
+		return rt.Service != "" && !slices.ContainsFunc(rt.overriddenHeaders(), isIt)
 	})
+}
+
+// overriddenHeaders returns the names of the request headers that r sets or removes.
+func (r *Route) overriddenHeaders() []string {
+	names := sortedKeys(r.SetHeaders)
+	if r.Request == nil || r.Request.Headers == nil {
+		return names
+	}
+	return slices.Concat(names, sortedKeys(r.Request.Headers.Set), r.Request.Headers.Remove)
 }
 
 // openingGroup has the openings of one warning.
@@ -127,14 +138,14 @@ func groupOpenings(openings []opening, d *Document) (groups []*openingGroup) {
 	byID := map[string]*openingGroup{}
 	for _, o := range openings {
 		to := order.serving(&o.requests)
-		if to == nil {
+		if to == nil || (o.added && d.writesAccessRule(to.route)) {
 			continue
 		}
 		keys := lostGuards(&o.from.route, &d.Routes[to.route], &o.requests)
 		if keys == nil {
 			continue
 		}
-		id := fmt.Sprint(to.route, keys, o.from.path)
+		id := fmt.Sprint(to.route, keys, o.added, o.from.path)
 		if byID[id] == nil {
 			byID[id] = &openingGroup{to: to.route, keys: keys}
 			groups = append(groups, byID[id])
@@ -160,10 +171,13 @@ func (g *openingGroup) warning(d *Document) Problem {
 			whom = append(whom, callers)
 		}
 	}
-	message := fmt.Sprintf("now serves %s of the route %s without its %s, which lets in %s",
+	message := fmt.Sprintf("now serves %s of the route %s without its %s, which may let in %s",
 		g.requests(), g.openings[0].from.path, enumerate(g.keys), enumerate(whom))
-	return d.Advice(indexPath("routes", g.to), message,
-		"to reject them, give these requests a route with the former rules, or with `respond: {status: 403}`")
+	hint := "to reject them, give these requests a route with the former rules, or with `respond: {status: 403}`"
+	if g.openings[0].added {
+		hint = "give this route an access rule, such as require; to do without, add `require: []`"
+	}
+	return d.Advice(indexPath("routes", g.to), message, hint)
 }
 
 // requests names the methods that have moved, unless all have.
@@ -173,6 +187,10 @@ func (g *openingGroup) requests() string {
 		if slices.ContainsFunc(g.openings, func(o opening) bool { return o.requests.method == method }) {
 			methods = append(methods, method)
 		}
+	}
+	anyMethod := slices.ContainsFunc(g.openings, func(o opening) bool { return o.requests.method == "" })
+	if len(methods) == 0 && anyMethod {
+		return "requests with other methods"
 	}
 	if len(methods) == 0 || len(methods) == len(usualMethods) {
 		return "requests"

@@ -31,6 +31,8 @@ func TestAnEditSaysWhomItLetsIn(t *testing.T) {
 	const (
 		admin    = "/* | /a/*, require: [x]"
 		narrowed = admin + " > " + admin + ", methods: [GET, POST]"
+		closed   = admin + ", methods: [GET, POST] | /a/*, respond: {status: 403}"
+		reopened = closed + " | /a/x, methods: [DELETE]"
 		lost     = "requests of the route /a/* without its require"
 	)
 	for _, c := range []struct{ files, want string }{
@@ -38,6 +40,15 @@ func TestAnEditSaysWhomItLetsIn(t *testing.T) {
 		{narrowed + " > /b | " + admin + ", methods: [GET, POST]", "routes[1]: now serves PUT, PATCH and DELETE " + lost},
 		{narrowed + " > " + admin, ""},
 		{narrowed + " | /a/*, respond: {status: 403}", ""},
+		{closed + " > " + reopened, "routes[3]: now serves DELETE requests of the route /a/* without its respond"},
+		{closed + " > " + reopened + ", require: [x]", ""},
+		{closed + " > " + reopened + " > " + reopened + ", require: []", ""},
+		{closed + " > " + closed + " | /b", ""},
+		{"/a, respond: {status: 401} > /a, respond: {status: 401} | /*, host: a.test", "without its respond"},
+		{"/*, respond: {status: 405} > /*, respond: {status: 405} | /a", "add `require: []`"},
+		{"/*, respond: {status: 404} > /*, respond: {status: 404} | /a", ""},
+		{admin + " > " + admin + ", methods: [GET, POST, PUT, PATCH, DELETE]", "serves requests with other methods"},
+		{`/*, allow: 'tier == "a"' | /a, allow: 'tier == "b"' > /*, allow: 'tier == "a"'`, "may let in further callers"},
 		{admin + " > /*", "now serves " + lost},
 		{admin + " > /*, require: [y]", lost},
 		{admin + " > /*, require: [x, y]", ""},
@@ -51,12 +62,12 @@ func TestAnEditSaysWhomItLetsIn(t *testing.T) {
 		{admin + ", methods: [GET] > " + admin, ""},
 		{admin + ", methods: [GET, PUT] > " + admin + ", methods: [GET] | /a/*, require: [x], methods: [PUT]", ""},
 		{"'/{org}/b' | /a/*, require: [x] > '/{org}/b'", lost},
-		{"/* | /a, auth: none, methods: [GET] > /* | /a, auth: none", "lets in callers without a valid credential"},
-		{"/* | /a/b, auth: none > /* | /a/*, auth: none", "lets in callers without a valid credential"},
+		{"/* | /a, auth: none, methods: [GET] > /* | /a, auth: none", "may let in callers without a valid credential"},
+		{"/* | /a/b, auth: none > /* | /a/*, auth: none", "may let in callers without a valid credential"},
 		{"/* | /a, auth: none > /*", ""},
 		{"/*, auth: none | /a, auth: optional > /*, auth: none", "without its auth"},
 		{"/* | /a, respond: {status: 404} > /*", "without its respond"},
-		{"/* | /a, ip: {allow: [10.0.0.0/8]}, https_only: true > /*", "lets in plain HTTP and further addresses"},
+		{"/* | /a, ip: {allow: [10.0.0.0/8]}, https_only: true > /*", "may let in plain HTTP and further addresses"},
 		{"/* | '/${UNSET:-a}', require: [x] > /*", "the route /${UNSET"},
 		{"/a/*, headers: {A: 1}, require: [x] | /a/*, headers: {B: 1} > " +
 			"/a/*, headers: {B: 1} | /a/*, headers: {A: 1}, require: [x]", lost},
@@ -76,6 +87,10 @@ func TestARenamedTenantHeaderIsNamedWhileItPasses(t *testing.T) {
 	first := fileWithRoutes("/*")
 	checkSideEffects(t, "own X-Tenant-ID now reaches", first, file("X-Org", "/*"), file("X-Org", "/a"))
 	checkSideEffects(t, "", first, file("X-Org", `/*, set_headers: {X-Tenant-ID: ""}`))
+	const remedy = `request: {headers: {set: {X-Tenant-ID: "{tenant}"}}}`
+	checkSideEffects(t, remedy, first, file("X-Org", "/*, request: {headers: {add: {X-Tenant-ID: a}}}"))
+	checkSideEffects(t, "", first, file("X-Org", "/*, "+remedy))
+	checkSideEffects(t, "", first, file("X-Org", "/*, auth: none, request: {headers: {remove: [x-tenant-id]}}"))
 	checkSideEffects(t, "", first, file("x-tenant-id", "/*"))
 }
 
@@ -117,7 +132,7 @@ func TestLargeEditsAreComparedOrSaidToBeTooLarge(t *testing.T) {
 			}
 			before[routes].Path, after[routes].Path = "/*", "/*"
 			before[0].Allow, after[0].Allow = "false", "false"
-			moves, complete := openingMoves(before, after)
+			moves, complete := openingMoves(before, &Document{Routes: after})
 			if len(moves) == 0 || complete != c.complete {
 				t.Errorf("got %d moves, and complete is %t", len(moves), complete)
 			}

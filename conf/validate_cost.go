@@ -14,6 +14,7 @@ func (v *validator) costs(path string, rt *Route, tiers []string) {
 	if v.cost(path+".cost", &rt.Cost, rt) {
 		v.quotaUnit(path+".cost", rt)
 	}
+	writesCost := v.given(path+".cost") && !v.broken(path+".cost")
 	l := rt.Limit
 	path += ".limit"
 	if l == nil || v.broken(path) {
@@ -36,8 +37,8 @@ func (v *validator) costs(path string, rt *Route, tiers []string) {
 	}
 	v.shadowLimit(path, rt.ShadowLimit())
 	c := rt.WrittenLimitCost()
-	if rt.respondsItself() && c.Each == 0 && l.Requests > 0 {
-		v.advisef(path, "write cost: 1 in the limit", "counts nothing, because redirects and fixed responses cost 0")
+	if c.Each == 0 && c.From == "" {
+		v.idleLimit(path, rt, writesCost)
 	}
 	switch {
 	case v.given(path + ".budget"):
@@ -49,6 +50,35 @@ func (v *validator) costs(path string, rt *Route, tiers []string) {
 		v.reference(at, tier, "tier", tiers)
 		v.budget(at, l.Tiers[tier], c)
 	}
+}
+
+// idleLimit warns of a route's limit from which a request takes nothing.
+func (v *validator) idleLimit(path string, rt *Route, writesCost bool) {
+	const hint = "write cost: 1 in the limit"
+	switch l := rt.Limit; {
+	case rt.respondsItself() && l.Requests > 0:
+		v.advisef(path, hint, "counts nothing, because redirects and fixed responses cost 0")
+	case !writesCost || l.Cost != nil || rt.MCP.hasCosts():
+	case l.Concurrent > 0:
+		v.advisef(path, hint, "limits only concurrent requests and not their rate, because the route has cost: 0")
+	default:
+		v.advisef(path, hint+", or write limit: none", "counts nothing, because the route has cost: 0")
+	}
+}
+
+// hasCosts reports whether a rule of m, which may be nil, charges for messages whatever the route's cost is.
+func (m *MCP) hasCosts() bool {
+	if m == nil {
+		return false
+	}
+	for _, rules := range []map[string]MCPRule{m.Tools, m.Prompts, m.Resources} {
+		for _, rule := range rules {
+			if rule.Cost != nil && *rule.Cost > 0 {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // shadowLimit checks that a route's shadow limit, which may be nil, has no setting that would affect requests.

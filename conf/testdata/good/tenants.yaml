@@ -36,7 +36,7 @@ routes:
   - {path: /*, service: grpc, tiers: [free], auth: optional, service_for: {}}
   - {path: "/orgs/{org}/items/{item_id}", methods: [GET, PUT], host: "*.example.com", service: a, strip: /orgs, require: [read], auth: required, service_for: {}}
   - {path: "/orgs/{org}/items/{item_id}", methods: [DELETE, PURGE], host: "*.example.com", service: a, cost: 5, service_for: {}}
-  - {path: /v2/*, headers: {X-Version: "2", x-beta: "*"}, service: a, limit: {requests: 5, per: 1s, by: address, burst: {rate: 1/s}}, cost: 0, service_for: {}}
+  - {path: /v2/*, headers: {X-Version: "2", x-beta: "*"}, service: a, limit: {requests: 5, per: 1s, by: address, burst: {rate: 1/s}, cost: 1}, cost: 0, service_for: {}}
   - {path: /v2/*, headers: {X-Version: "3"}, service: a, max_body: 1.5MiB, timeout: 1d, retry: {attempts: 3, backoff: 100ms}, split: [{service: grpc, weight: 0.5%, headers: {X-Canary: "1"}}], service_for: {}}
   - {path: "/{org}/items/{item_id}", host: "*.example.com", service: a, require: [read], service_for: {}, limit: none, max_body: 1MiB}
 cors: {origins: ["https://*.example.com", "http://localhost:3000"], headers: [Authorization], max_age: 0s}

@@ -104,7 +104,7 @@ func (g *rig) playNarrowing(n narrowing, counts tally) error {
 
 // letsInWithout reports whether a warning says that callers pass, because one of the keys is lost.
 func letsInWithout(w problem, keys []string) bool {
-	loss, _, letsIn := strings.Cut(w.Message, ", which lets in")
+	loss, _, letsIn := strings.Cut(w.Message, ", which may let in")
 	words := strings.Fields(strings.ReplaceAll(loss, ",", ""))
 	return letsIn && slices.ContainsFunc(keys, func(key string) bool { return slices.Contains(words, key) })
 }
