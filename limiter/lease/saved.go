@@ -327,6 +327,21 @@ func (n *Node) noteColdStart(now Instant) {
 	if f.noTerm.observe(now, majority && !remembers) > routeFor { // a node with a term has answered by then
 		f.coldStart = true
 		n.releaseFormer(n.journal.unsavedMost)
+		if !n.o.Available { // there, the first checkpoint has the release
+			n.saveFormer()
+		}
+	}
+}
+
+// saveFormer has the tables with rows of this node's former incarnations written at once. A checkpoint does not say
+// whose rows they are, so the next process could not release their tokens again.
+func (n *Node) saveFormer() {
+	for _, k := range n.tables.list {
+		hasRow := func(r core.Incarnation) bool { return k.Row(r) != core.Row{} }
+		if slices.ContainsFunc(n.former.incarnations, hasRow) {
+			n.journal.tableChanged(k)
+			n.journal.drainedNS = never
+		}
 	}
 }
 

@@ -40,6 +40,32 @@ func TestSavedUsesAgeWhileNoProcessRuns(t *testing.T) {
 	}
 }
 
+func TestASecondPowerCutKeepsWhatTheFirstHasReleased(t *testing.T) {
+	now := Instant{MonoNS: int64(time.Hour)}
+	row := core.PortableRow{Incarnation: 1<<32 | 7, Row: core.Row{Granted: 58, Used: 12}, Uses: []core.Uses{{N: 12}}}
+	record := appendKey([]byte{savedLease}, Key{1, 2})
+	record = appendLimit(record, Limit{Tokens: 120, Window: time.Hour})
+	record = appendRows(record, []core.PortableRow{row})
+	disk := appendChunk(nil, now, record)
+
+	for cut := range Member(2) {
+		n := NewNode(Options{Self: row.Incarnation + 1 + cut, Nodes: 1, Saves: true})
+		if err := n.Load(now, disk, func(Instant) time.Duration { return 0 }); err != nil {
+			t.Fatal(err)
+		}
+		n.Loaded(now)
+		disk, _ = n.AppendCheckpoint(nil, now, &Checkpoint{})
+		for end := now.MonoNS + int64(restoreWithin); !n.former.coldStart && now.MonoNS < end; {
+			now.MonoNS += int64(TickEvery)
+			n.noteColdStart(now)
+			disk = n.AppendUnsaved(disk, now, false)
+		}
+		if k := n.tables.list[0]; k.Held != 1 || k.Log.Used() != 12 {
+			t.Errorf("after power cut %d, %d tokens are held and %d used, want 1 and 12", cut+1, k.Held, k.Log.Used())
+		}
+	}
+}
+
 func TestDamagedChunksLeaveConsistentTables(t *testing.T) {
 	now := Instant{MonoNS: int64(time.Hour)}
 	chunks := savedNode(now)

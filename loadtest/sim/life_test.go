@@ -111,6 +111,7 @@ func TestFoundTriples(t *testing.T) {
 	playWithSaves(t, all[7661]) // messages become late just after a costly request was rejected
 
 	playWithSaves(t, life.Triples(1132000000)[1978]) // rows came after the database had stood in for them
+	playWithSaves(t, life.Triples(1798889711)[7874]) // a second power cut wrote off what the first one had released
 }
 
 // No process is left that could miss a heartbeat in an old snapshot, so the guide says to start Redis empty.
