@@ -62,8 +62,8 @@ func splitByScope(permissions, scopes []string) (within, outside []string) {
 	return within, outside
 }
 
-// claimsWithinScope returns a copy of the claims whose top-level lists of permissions have only those among the scopes.
-// Rules, authorizers and the templates of headers can read these lists in place of an identity's permissions.
+// claimsWithinScope returns a copy of the claims whose top-level permissions, in any form, are only those in the scopes.
+// Rules, authorizers and the templates of headers can read these claims in place of an identity's permissions.
 func claimsWithinScope(claims map[string]any, permissionClaims, scopes []string) map[string]any {
 	isOutside := func(element any) bool {
 		permission, _ := element.(string)
@@ -71,8 +71,16 @@ func claimsWithinScope(claims map[string]any, permissionClaims, scopes []string)
 	}
 	granted := maps.Clone(claims)
 	for _, name := range append([]string{defaultPermissionsClaim}, permissionClaims...) {
-		if list, ok := claims[name].([]any); ok {
-			granted[name] = slices.DeleteFunc(slices.Clone(list), isOutside)
+		switch value := claims[name].(type) {
+		case []any:
+			granted[name] = slices.DeleteFunc(slices.Clone(value), isOutside)
+		case string:
+			within, _ := splitByScope(strings.Fields(value), scopes)
+			granted[name] = strings.Join(within, " ")
+		case map[string]any:
+			within := maps.Clone(value)
+			maps.DeleteFunc(within, func(permission string, _ any) bool { return isOutside(permission) })
+			granted[name] = within
 		}
 	}
 	return granted

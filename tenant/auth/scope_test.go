@@ -52,3 +52,14 @@ func TestAClientWithAURLKeepsItsRolesUnlessTheScopeIsRequired(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestAClientWithAURLIsHeldToItsConsentInEachFormOfTheClaim(t *testing.T) {
+	object := map[string]any{}
+	for _, value := range []any{"read write", map[string]any{"read": object, "write": object}} {
+		id := &Identity{Method: MethodJWT, Permissions: []string{"read", "write"}, Scopes: []string{"read"}}
+		claims := id.holdToConsent(map[string]any{"azp": "https://a.example", "permissions": value}, []string{"permissions"})
+		if got := fmt.Sprint(id.Permissions); got != "[read]" {
+			t.Errorf("%v: got %s and the claims %v, want only read", value, got, claims)
+		}
+	}
+}
