@@ -8,71 +8,6 @@ import (
 
 // This file has what a configuration says about the root paths of its services. Package router finds their effects.
 
-// OnlyStrips reports whether the route strips a prefix for a single service, and can tell that service its root in no
-// other way than by the usual X-Forwarded-Prefix.
-func (r *Route) OnlyStrips() bool {
-	isOther := func(name string) bool { return name != r.Service }
-	if r.Strip == "" || r.Request != nil || slices.ContainsFunc(r.Services(), isOther) {
-		return false
-	}
-	for _, value := range r.SetHeaders {
-		if strings.Contains(value, r.Strip) {
-			return false
-		}
-	}
-	return true
-}
-
-// StrippedPrefixes returns the escaped prefixes that routes only strip, for each service with openapi: auto.
-//
-// It leaves out a prefix that another route may forward. Beside an /api/admin/* without strip, /api/api/admin reaches
-// that route's handler even at a service without a root.
-func (d *Document) StrippedPrefixes() map[string][]string {
-	prefixes := map[string][]string{}
-	seen := map[[2]string]bool{}
-	var patterns []PathPattern
-	for i := range d.Routes {
-		rt := &d.Routes[i]
-		document := d.Services[rt.Service].OpenAPI
-		isAuto := document != nil && document.File == "" && document.URL == "auto"
-		key := [2]string{rt.Service, rt.Strip}
-		if !isAuto || seen[key] || !rt.OnlyStrips() {
-			continue
-		}
-		seen[key] = true
-		for len(patterns) < len(d.Routes) {
-			patterns = append(patterns, SplitPath(d.Routes[len(patterns)].Path))
-		}
-		if !d.mayForwardPrefix(rt, patterns) {
-			prefixes[rt.Service] = append(prefixes[rt.Service], SplitPath(rt.Strip).Prefix())
-		}
-	}
-	return prefixes
-}
-
-// mayForwardPrefix reports whether another route forwards paths below the prefix that rt strips, and does not strip the
-// same. A wider route counts only if it leads to rt's upstreams. patterns has the paths of all routes.
-func (d *Document) mayForwardPrefix(rt *Route, patterns []PathPattern) bool {
-	prefix := SplitPath(rt.Strip).Segments
-	matches := func(s, literal Segment) bool { return s.Param || s == literal }
-	sameUpstreams := func(name string) bool {
-		own, other := d.Services[rt.Service], d.Services[name]
-		return own.UpstreamsKey() == other.UpstreamsKey()
-	}
-	for i, p := range patterns {
-		other := &d.Routes[i]
-		shared := min(len(p.Segments), len(prefix))
-		overlaps := slices.EqualFunc(p.Segments[:shared], prefix[:shared], matches)
-		if !overlaps || other.Service == "" || other.Strip == rt.Strip {
-			continue
-		}
-		if shared == len(prefix) || (p.Rest && slices.ContainsFunc(other.Services(), sameUpstreams)) {
-			return true
-		}
-	}
-	return false
-}
-
 // RootPair is two routes, by their indexes, that lead to the same handlers if their service has a root.
 type RootPair struct {
 	Strict, Lax int
@@ -85,9 +20,9 @@ type RootPair struct {
 func (d *Document) ClosedByRoot(p RootPair) Problem {
 	at := indexPath("routes", p.Strict)
 	lax := d.routeAt(p.Lax, at)
-	line := "`" + separatingRoute(&d.Routes[p.Lax], p.Path) + "`"
+	line := d.separatingRoute(p.Lax, p.Path)
 	if d.hasVariables(p) {
-		p.Path, p.Root, line = "some paths", "a prefix", "a route for them"
+		p.Path, p.Root, line = "some paths", "a prefix", "a route for them with all settings of "+indexPath("routes", p.Lax)
 	}
 	source := "the OpenAPI document names"
 	if p.Stripper >= 0 {
@@ -96,14 +31,71 @@ func (d *Document) ClosedByRoot(p RootPair) Problem {
 	return d.advice(at,
 		fmt.Sprintf("also governs %s of %s, because %s %s, which may be the service's root path",
 			p.Path, lax, source, p.Root),
-		fmt.Sprintf("if these are other handlers, add %s with any further settings of routes[%d]; "+
-			"if they are the same, give that new route this route's rules", line, p.Lax))
+		fmt.Sprintf("if these are other handlers, add %s; "+
+			"if they are the same, give that new route this route's rules", line))
 }
 
-// separatingRoute returns a route for some paths of rt, without the settings that may have secrets.
-func separatingRoute(rt *Route, path string) string {
-	narrow := Route{Path: path, Hosts: rt.Hosts, Methods: rt.Methods, Service: rt.Service, Strip: rt.Strip, Auth: rt.Auth}
-	return "{" + membersText(Part(narrow).Content...) + "}"
+// separatingKeys are the settings of a suggested route: which requests it takes, where to, and whom it admits.
+var separatingKeys = []string{
+	"host", "methods", "tenants", "tiers", "service", "strip",
+	"https_only", "auth", "token_from", "require", "authorizer", "allow", "ip",
+}
+
+// separatingRoute returns a route for some paths of route i, and the keys of the written settings that it leaves out.
+func (d *Document) separatingRoute(i int, path string) string {
+	rt := &d.Routes[i]
+	route := indexPath("routes", i)
+	narrow := Route{Path: path, Auth: rt.Auth}
+	var omitted []string
+	for _, f := range fieldsOf(routeType) {
+		at := keyPath(route, f.key)
+		switch {
+		case f.key == "name" || f.key == "path":
+		case slices.Contains(separatingKeys, f.key) && rt.sets(f) && !d.hasVariableIn(at) && d.isPublic(rt, at, f):
+			narrow.valueOf(f).Set(rt.valueOf(f))
+		case d.given[at] || d.decided[at]:
+			omitted = append(omitted, f.key)
+		}
+	}
+	line := "`{" + membersText(Part(narrow).Content...) + "}`"
+	if omitted != nil {
+		line += " with the " + enumerate(omitted) + " of " + route
+	}
+	return line
+}
+
+// JudgesPath reports whether the route has an authorizer, or a rule that reads the path.
+func (r *Route) JudgesPath() bool {
+	isPath := func(token string) bool { return strings.Trim(token, `."'`) == "path" }
+	return r.Authorizer != "" || slices.ContainsFunc(ruleToken.FindAllString(r.Allow, -1), isPath)
+}
+
+// RepeatedPath is a path of an OpenAPI document that begins with the prefix which its route strips.
+type RepeatedPath struct {
+	Route  int
+	Listed string
+	Twice  bool   // the document also lists it without the prefix
+	Remedy string // the pattern of the route to suggest; "": none, because all such paths are listed twice
+}
+
+// JudgedTwice returns the warning that the rules for another path also apply to a repeated one.
+func (d *Document) JudgedTwice(p RepeatedPath) Problem {
+	message := fmt.Sprintf("the service's OpenAPI document lists %[2]s, but %[1]s%[2]s is also judged as %[2]s, "+
+		"because %[1]s may be the service's root path", d.Routes[p.Route].Strip, p.Listed)
+	line := d.separatingRoute(p.Route, p.Remedy)
+	if d.hasVariables(RootPair{Strict: p.Route, Lax: p.Route, Stripper: -1}) {
+		message = "the service's OpenAPI document lists paths with the stripped prefix, which are also judged without it"
+		line = "a route for them with all settings of this one"
+	}
+	hint := "if these are handlers of their own, add " + line
+	switch {
+	case p.Remedy == "":
+		hint = "the document also lists each such path without the prefix, so they are probably the same handlers; " +
+			"keep the routes as they are"
+	case p.Twice:
+		hint += "; the document also lists this path without the prefix, so make sure that it is not the same handler"
+	}
+	return d.advice(indexPath("routes", p.Route), message, hint)
 }
 
 // OpenedByRoot returns the warning that the lax route of a pair exposes all handlers of the strict one. ok is false if
@@ -135,6 +127,17 @@ func (d *Document) hasVariables(p RootPair) bool {
 			if d.written[indexPath("routes", route)+"."+key] != "" {
 				return true
 			}
+		}
+	}
+	return false
+}
+
+// hasVariableIn reports whether a setting, or a part of it, has a value from the environment.
+func (d *Document) hasVariableIn(setting string) bool {
+	for path := range d.written {
+		rest, ok := strings.CutPrefix(path, setting)
+		if ok && (rest == "" || rest[0] == '.' || rest[0] == '[') {
+			return true
 		}
 	}
 	return false

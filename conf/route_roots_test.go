@@ -5,24 +5,20 @@ import (
 	"testing"
 )
 
-func TestAPrefixIsOnlyStrippedUnlessItCanReachAServiceInAnotherWay(t *testing.T) {
-	const start = `
-services: {a: {upstreams: [http://a], openapi: auto}, b: {upstreams: [http://b]}}
-routes: [{path: /api/*, service: a, strip: /api`
-	for rest, want := range map[string]int{
-		"":                                            1,
-		"}, {path: /*, service: b":                    1,
-		"}, {path: /health, service: a":               1,
-		"}, {path: /api, redirect: /docs":             1,
-		"}, {path: /api/admin/*, service: a":          0,
-		"}, {path: /*, service: a":                    0,
-		", service_for: {tenants: {acme: b}}":         0,
-		", split: [{service: b, weight: 5%}]":         0,
-		", set_headers: {SCRIPT_NAME: /api}":          0,
-		", request: {headers: {set: {X-Root: /api}}}": 0,
+func TestASuggestedRouteHasTheAccessRulesAndNamesTheRest(t *testing.T) {
+	for settings, want := range map[string]string{
+		"require: [staff]":              "require: [staff]}`;",
+		"allow: tier == tenant":         "allow: tier == tenant}`;",
+		"ip: {allow: [10.0.0.0/8]}":     "allow: [10.0.0.0/8]}}`;",
+		"cost: 2, timeout: 3s":          "required}` with the cost and timeout of routes[1];",
+		`require: ["${UNSET:-hidden}"]`: "required}` with the require of routes[1];",
 	} {
-		if got := parseText(t, start+rest+"}]").StrippedPrefixes()["a"]; len(got) != want {
-			t.Errorf("%q: got %q, want %d", rest, got, want)
+		d := parseText(t, `
+services: {a: {upstreams: [http://a]}}
+routes: [{path: /api/users/*, service: a}, {path: /*, service: a, `+settings+"}]")
+		got := d.ClosedByRoot(RootPair{Strict: 0, Lax: 1, Root: "/api", Stripper: -1, Path: "/users/*"}).Hint
+		if !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", settings, got, want)
 		}
 	}
 }

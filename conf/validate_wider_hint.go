@@ -137,7 +137,7 @@ func (h *lossHints) offer(i int, f field) string {
 	route := indexPath("routes", i)
 	path := keyPath(route, f.key)
 	text, known := h.texts[path]
-	if !known && h.isPublic(&h.doc.Routes[i], path, f) {
+	if !known && h.doc.isPublic(&h.doc.Routes[i], path, f) {
 		text = h.asWritten(route, f.key)
 	}
 	if len(text) > maxOfferedBytes {
@@ -148,14 +148,14 @@ func (h *lossHints) offer(i int, f field) string {
 }
 
 // isPublic reports whether [Public] shows all of a setting. Warnings reach operators who may not read the files.
-func (h *lossHints) isPublic(rt *Route, path string, f field) bool {
-	for absent := range h.doc.absent {
+func (d *Document) isPublic(rt *Route, path string, f field) bool {
+	for absent := range d.absent {
 		if strings.HasPrefix(absent, path) {
 			return false
 		}
 	}
-	public := encoder{doc: h.doc, redact: true, public: true}.value(rt.valueOf(f), path, f)
-	plain := encoder{doc: h.doc}.value(rt.valueOf(f), path, f)
+	public := encoder{doc: d, redact: true, public: true}.value(rt.valueOf(f), path, f)
+	plain := encoder{doc: d}.value(rt.valueOf(f), path, f)
 	return sameTree(public, plain)
 }
 

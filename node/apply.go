@@ -84,9 +84,10 @@ func (a *app) reportTests(results conf.Problems, failures configtest.Failures) {
 func (a *app) warnings() conf.Problems {
 	tiers := a.gateway.TierWarnings()
 	roots := a.gateway.OpenedByRoots(a.reloader.InForce())
+	prefixes := a.gateway.RepeatedPrefixes()
 	a.served.mu.Lock()
 	defer a.served.mu.Unlock()
-	return slices.Concat(tiers, roots, a.served.tested)
+	return slices.Concat(tiers, roots, prefixes, a.served.tested)
 }
 
 // compileWarnings returns the warnings from compiling the configuration in force.

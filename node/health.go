@@ -25,7 +25,7 @@ func (a *app) watchTrouble(ctx context.Context) error {
 	liveMemory := task.Start(a.gateway.Memory().Watch) // it checks more often, and sheds load
 	var lost droppedLines
 	var overload overloadWatch
-	var roots rootWatch
+	var roots, prefixes rootWatch
 	var memory cachedMemoryLimit
 	for range wait.Poll(ctx, troubleInterval) {
 		a.health.Degrade("configuration", a.reloader.Trouble())
@@ -42,6 +42,7 @@ func (a *app) watchTrouble(ctx context.Context) error {
 		a.health.Degrade("refunds", a.gateway.RefundTrouble(time.Now()))
 		a.health.Degrade("validation", a.gateway.ValidationTrouble())
 		a.health.Degrade("routes", roots.update(a.gateway.OpenedByRoots(a.reloader.InForce()), a.log))
+		prefixes.logNew(a.gateway.RepeatedPrefixes(), a.log)
 		a.health.Degrade("geoip", a.gateway.GeoIPTrouble())
 		a.health.Degrade("firewall", a.gateway.FirewallTrouble())
 		a.health.Degrade("policies", a.gateway.PolicyTrouble())

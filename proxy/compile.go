@@ -72,7 +72,6 @@ func (g *Gateway) compile(doc *conf.Document) (*Revision, conf.Problems) {
 	for i := range doc.Routes {
 		c.addRoute(c.routeOrClosed(i, &doc.Routes[i]))
 	}
-	c.out.stripped = doc.StrippedPrefixes()
 	c.out.router = router.New(c.applications()).With(doc.Routes, nil)
 	c.auth()
 	c.errorPages()

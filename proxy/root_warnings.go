@@ -50,7 +50,7 @@ func (s *snapshot) isAliasOfStrict(sample *router.RootSample, m *router.Match) b
 		return false
 	}
 	var other router.Match
-	s.router.Match(sample.Host, m.Alias(), sample.Method, s.sampleHeader(sample), &other)
+	s.router.Match(sample.Host, m.Alias(), sample.Method, s.sampleHeader(sample.Lax, sample.Strict), &other)
 	return slices.Contains(other.Candidates(), sample.Strict)
 }
 
@@ -85,12 +85,12 @@ func (s *snapshot) hasRouteOf(file *conf.Document, index int) bool {
 }
 
 func (s *snapshot) findSample(sample *router.RootSample, m *router.Match) (router.Outcome, *route) {
-	return s.findRoutes(sample.Host, sample.Target, sample.Method, s.sampleHeader(sample), m)
+	return s.findRoutes(sample.Host, sample.Target, sample.Method, s.sampleHeader(sample.Lax, sample.Strict), m)
 }
 
-func (s *snapshot) sampleHeader(sample *router.RootSample) http.Header {
+func (s *snapshot) sampleHeader(routes ...int) http.Header {
 	h := http.Header{}
-	for _, index := range []int{sample.Lax, sample.Strict} {
+	for _, index := range routes {
 		for name, value := range s.doc.Routes[index].Headers {
 			h.Set(name, value)
 		}

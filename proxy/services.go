@@ -70,23 +70,10 @@ func (c *compiler) applications() map[string]router.Service {
 			continue
 		}
 		for _, name := range names {
-			described := application
-			if len(c.out.stripped[name]) > 0 && c.out.service(name).openAPI != nil {
-				described.TakesLiterally = c.takesLiterally(name)
-			}
-			applications[name] = described
+			applications[name] = application
 		}
 	}
 	return applications
-}
-
-// takesLiterally ignores what a document's source has learned about the prefixes of an earlier configuration.
-func (c *compiler) takesLiterally(service string) func(prefix, rest string) bool {
-	source := c.out.service(service).openAPI.Source
-	stripped := c.out.stripped[service]
-	return func(prefix, rest string) bool {
-		return slices.Contains(stripped, prefix) && source.TakesLiterally(prefix, rest)
-	}
 }
 
 // routedHosts returns, by service, the host of the first route to it that has one without a wildcard.
@@ -134,9 +121,8 @@ func (g *Gateway) useOpenAPI(snap *snapshot) {
 		return
 	}
 	var inUse []*openapi.Source
-	for name, s := range snap.services.All() {
+	for _, s := range snap.services.All() {
 		if s.openAPI != nil {
-			g.deps.OpenAPI.SetStripped(s.openAPI.Source, snap.stripped[name])
 			inUse = append(inUse, s.openAPI.Source)
 		}
 	}

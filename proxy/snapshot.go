@@ -38,7 +38,6 @@ type snapshot struct {
 	services    shardmap.Map[*service]
 	scaling     []*service // those whose capacity follows their endpoints
 	authorizers map[string]*decide.Authorizer
-	stripped    map[string][]string // see [conf.Document.StrippedPrefixes]
 
 	bans     ban.Rules
 	callers  caller.Rules

@@ -78,8 +78,8 @@
 //
 // The route that it finds there counts as another reading if it leads to the same service, or hides a path of that, and
 // if its pattern is narrower at the service. A path that repeats its own route's prefix, such as /api/api/admin, is no
-// ordinary one, so for it any other result counts, unless the service is known to take it literally. Aliases come after
-// the other readings, because the service decodes a path before it looks for its root.
+// ordinary one, so for it any other result counts. Aliases come after the other readings, because the service decodes a
+// path before it looks for its root.
 //
 // # Invariants
 //

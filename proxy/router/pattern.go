@@ -39,9 +39,6 @@ func compileRoute(index int, c *conf.Route, services map[string]Service) *route 
 		rt.mapping = mapping
 		rt.atService = mapping.Apply(rt.path)
 		rt.root = rootOf(mapping, rt.path)
-		if c.OnlyStrips() {
-			rt.takesLiterally = services[name].TakesLiterally
-		}
 	}
 	if c.GatewayRule == nil {
 		rt.tenants = namesOf(c.Tenants)

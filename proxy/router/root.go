@@ -28,17 +28,9 @@ func (o *otherRoutes) addAliases(r *Router, reading, own *search) {
 		_, rest := cutLike(reading.path, rt.mapping.From)
 		var buf [fewAliases]alias
 		for _, a := range s.appendAliases(buf[:0], rt.mapping.To+rest, !r.onlyRoutes) {
-			if !a.hasRoot && a.root == rt.root && r.isLiteral(rt, a.path) {
-				continue
-			}
 			o.addDetours(r, s, detour{from: rt, alias: a, mapping: rt.mapping}, reading, own)
 		}
 	}
-}
-
-// isLiteral reports whether the service of a route has a path of its own that is the route's prefix followed by rest.
-func (r *Router) isLiteral(rt *route, rest string) bool {
-	return !r.onlyRoutes && rt.takesLiterally != nil && rt.takesLiterally(rt.mapping.From, rest)
 }
 
 // addDetours adds the detour d, which has the mapping of the request's route, and those to its alias by other mappings.
@@ -165,8 +157,7 @@ func (r *route) namesRootTwice() bool {
 }
 
 // Rootless returns the path as which the service of a route may read a normalised one, if that repeats the prefix
-// which the route removes. ok is false for other paths, for those that the service takes literally, and for a route
-// whose own pattern repeats the prefix.
+// which the route removes. ok is false for other paths, and for a route whose own pattern repeats the prefix.
 func (r *Router) Rootless(index int, path string) (_ string, ok bool) {
 	rt := r.routes[index]
 	prefix := rt.mapping.From
@@ -174,8 +165,8 @@ func (r *Router) Rootless(index int, path string) (_ string, ok bool) {
 		return "", false
 	}
 	_, forwarded := cutLike(path, prefix)
-	rest, repeats := cutPrefix(forwarded, prefix)
-	return forwarded, repeats && !r.isLiteral(rt, rest)
+	_, repeats := cutPrefix(forwarded, prefix)
+	return forwarded, repeats
 }
 
 // Unresolved returns a path that a client wrote as Starlette reads it: with decoded slashes, unless those are kept as

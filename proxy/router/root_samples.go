@@ -125,6 +125,11 @@ func (a *application) entrances(root string) (routes []*route) {
 	return routes
 }
 
+// SampleHost returns a name that matches the host of a route, which may be "" or have a wildcard.
+func SampleHost(host string) string {
+	return cmp.Or(strings.Replace(host, "*", "unnamed", 1), "unnamed.invalid")
+}
+
 // sampleValues fills a pattern with segments that routes are unlikely to name.
 var sampleValues = strings.NewReplacer("{}", "~", "*", "~/~/~")
 
@@ -144,7 +149,7 @@ func (a *application) appendSample(samples []RootSample, strict, lax *route, oth
 		host = strict.hosts[0]
 	}
 	s := RootSample{
-		Host:   cmp.Or(strings.Replace(host, "*", "unnamed", 1), "unnamed.invalid"),
+		Host:   SampleHost(host),
 		Method: slices.Concat(strict.methods, lax.methods, []string{http.MethodGet})[0],
 		Target: sampleValues.Replace(pattern),
 	}

@@ -92,8 +92,6 @@ type route struct {
 	mapping   conf.PathMapping
 	atService conf.PathPattern // path after the mapping
 	root      string           // see rootOf
-
-	takesLiterally func(prefix, rest string) bool // see Service; may be nil
 }
 
 // names are tenants or tiers. nil stands for all, and for anonymous callers.

@@ -17,9 +17,6 @@ type Service struct {
 	Roots func() []string
 	// Fetched says that Roots is set, and has its results from the running application, not from a file.
 	Fetched bool
-	// TakesLiterally reports whether the service is known to have a path that begins with a prefix which is not its
-	// root. Both parts are escaped. Requests call it, so it must not block. It may be nil.
-	TakesLiterally func(prefix, rest string) bool
 }
 
 // WithoutDeclaredRoots returns a Router whose results depend only on its routes.

@@ -42,8 +42,6 @@ type Location struct {
 
 	// Current, unless it is nil, returns the URLs for each fetch. URLs then only tells locations apart.
 	Current func() []string
-
-	forwardedPrefix string // for X-Forwarded-Prefix; "": none
 }
 
 func (l *Location) same(p *Location) bool {
@@ -54,13 +52,11 @@ func (l *Location) same(p *Location) bool {
 type Source struct {
 	location Location
 	live     atomic.Pointer[Document]
-	roots    atomic.Pointer[[]string]        // see Roots
-	literal  atomic.Pointer[literalPrefixes] // see TakesLiterally
+	roots    atomic.Pointer[[]string] // see Roots
 
-	refreshing   atomic.Bool // the refresh that sets it owns pace and the probes
-	pace         pace
-	probes       probeSchedule
-	prefixProbes map[string]probeSchedule
+	refreshing atomic.Bool // the refresh that sets it owns pace and probes
+	pace       pace
+	probes     probeSchedule
 
 	// Guarded by the library's mutex.
 	due       time.Time
@@ -69,7 +65,6 @@ type Source struct {
 	refused   error             // why that text is not a valid document; nil: it is valid
 	lastError string            // the error of the last fetch, "" for none
 	ownRoot   string            // the prefix of the location that has turned out to be a root; "": none
-	stripped  []string          // see SetStripped
 }
 
 // Document returns the document, or nil while there is none.
@@ -176,7 +171,6 @@ func (l *Library) startDue(ctx context.Context, now time.Time, refreshes *sync.W
 			defer s.refreshing.Store(false)
 			l.refreshSource(ctx, s)
 			l.tellRootFromMount(ctx, s)
-			l.findLiteralPrefixes(ctx, s)
 		})
 	}
 }
@@ -218,7 +212,6 @@ func (l *Library) refreshSource(ctx context.Context, s *Source) {
 	s.due = time.Now().Add(s.pace.pause(s.location.Interval, false))
 	if !errors.Is(err, errUnchanged) { // the service may have been replaced
 		s.probes = probeSchedule{}
-		s.prefixProbes = nil
 	}
 	service := s.location.Service
 	switch {
@@ -237,8 +230,7 @@ func (l *Library) refreshSource(ctx context.Context, s *Source) {
 		s.tag, s.lastError = cmp.Or(tag, s.tag), ""
 	case ctx.Err() != nil:
 	default:
-		known := s.Document()
-		if known == nil || slices.ContainsFunc(known.bases, s.mayBeMount) || len(s.doubtfulPrefixes()) > 0 {
+		if known := s.Document(); known == nil || slices.ContainsFunc(known.bases, s.mayBeMount) {
 			s.due = time.Now().Add(s.pace.pause(s.location.Interval, true))
 		}
 		if text := err.Error(); text != s.lastError { // log it once
@@ -319,9 +311,6 @@ func (l *Location) get(
 	}
 	r.Header.Set("Accept", "application/json, application/yaml;q=0.9, */*;q=0.1")
 	r.Host = cmp.Or(l.Host, r.Host)
-	if l.forwardedPrefix != "" {
-		r.Header.Set("X-Forwarded-Prefix", l.forwardedPrefix)
-	}
 	if tag != "" {
 		r.Header.Set("If-None-Match", tag)
 	}

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"sluice/internal/testkit"
@@ -43,28 +42,73 @@ func TestARouteThatExposesTheHandlersBelowARootIsReported(t *testing.T) {
 	}
 }
 
-func TestARepeatedPrefixIsJudgedUntilTheServiceShowsThatItIsNoRoot(t *testing.T) {
-	t.Parallel()
-	var documented atomic.Bool
-	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case r.URL.Path == "/openapi.json" && documented.Load():
-			io.WriteString(w, `{"openapi": "3.1.0", "paths": {"/orders/{id}": {"get": {}}}}`)
-		case r.URL.Path != "/orders/7":
-			http.NotFound(w, r)
-		}
-	}))
+// serviceWithPaths starts a service that has and documents two paths. It returns rootsConfig's variables.
+func serviceWithPaths(t *testing.T, first, second string) map[string]any {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/openapi.json", func(w http.ResponseWriter, _ *http.Request) {
+		io.WriteString(w, `{"openapi": "3.1.0", "paths": {"`+first+`": {"get": {}}, "`+second+`": {"get": {}}}}`)
+	})
+	mux.HandleFunc(first, func(http.ResponseWriter, *http.Request) {})
+	mux.HandleFunc(second, func(http.ResponseWriter, *http.Request) {})
+	service := httptest.NewServer(mux)
 	t.Cleanup(service.Close)
+	return map[string]any{"Upstream": service.URL}
+}
+
+func TestARouterThatIsIncludedWithAndWithoutThePrefixStaysGuarded(t *testing.T) {
+	t.Parallel()
 	g := testkit.StartGateway(t, rootsConfig+`
-  - {path: /orders/*, service: app, strip: /orders, auth: none, allow: 'request.path.startsWith("/orders/orders")'}
-`, map[string]any{"Upstream": service.URL})
+  - {path: /api/*, service: app, strip: /api, auth: none}
+  - {path: /api/admin/*, service: app, strip: /api, require: [admin]}
+`, serviceWithPaths(t, "/admin/users", "/api/admin/users"))
+	g.WaitOutput("probably the same handlers", testkit.Timeout)
+	if out, _ := cli.Combined(t, "reload", "-c", g.Config); strings.Contains(out, "path: /api/api") {
+		t.Errorf("the reload suggests a route past the rules: %s", out)
+	}
+	g.Client(t).Get("/api/api/admin/users").Want(401)
+}
+
+func TestTheWarningOfARepeatedPrefixHasTheRouteThatEndsIt(t *testing.T) {
+	t.Parallel()
+	const route = "  - {path: /orders/*, service: app, strip: /orders, auth: none"
+	const byPath = route + `, allow: 'request.path.startsWith("/orders/orders")'}`
+	const warning = "is also judged as"
+	vars := serviceWithPaths(t, "/orders/{id}", "/health")
+	g := testkit.StartGateway(t, rootsConfig+byPath, vars)
+	run := func(words ...string) string {
+		out, _ := cli.Combined(t, append(words, "-c", g.Config)...)
+		return out
+	}
+	g.WaitOutput(warning, testkit.Timeout)
 	client := g.Client(t)
 	id := client.Get("/orders/orders/7").Want(403).Header.Get("X-Request-Id")
 	testkit.Await(t, "the other path in explain", func() bool {
-		out, _ := cli.Combined(t, "explain", id, "-c", g.Config)
-		return strings.Contains(out, "also judged as /orders/7,")
+		return strings.Contains(run("explain", id), "also judged as /orders/7,")
 	})
-	documented.Store(true)
-	testkit.Await(t, "the listed path", func() bool { return client.Get("/orders/orders/7").Status == 200 })
-	client.Get("/orders/orders/7/unlisted").Want(403)
+	if out := run("status") + run("check"); strings.Contains(out, warning) {
+		t.Errorf("the warning is not only in the log and the reload: %s", out)
+	}
+	for routes, warns := range map[string]bool{
+		byPath: true,
+		route + "}\n  - {path: '/orders/{id}', respond: {status: 404}}":   true,
+		strings.Replace(route, "/orders/*", "'/orders/{a}/{b}'", 1) + "}": true,
+		route + "}": false,
+		route + `, allow: 'request.method == "GET"'}`: false,
+	} {
+		g.WriteConfig(t, rootsConfig+routes, vars)
+		out := run("reload")
+		if warns {
+			_, rest, found := strings.Cut(out, "handlers of their own, add `")
+			if !found {
+				t.Fatalf("%s: no route is suggested: %s", routes, out)
+			}
+			line, _, _ := strings.Cut(rest, "`")
+			g.WriteConfig(t, rootsConfig+routes+"\n  - "+line, vars)
+			out = run("reload")
+		}
+		if strings.Contains(out, warning) {
+			t.Errorf("%s: got a needless warning: %s", routes, out)
+		}
+		client.Get("/orders/orders/7").Want(200)
+	}
 }
