@@ -26,7 +26,7 @@ type WAF struct {
 	// Reason for the default: in 10,000 ordinary requests, they add no false positive.
 	Second bool `yaml:"second_opinion" default:"true"`
 
-	// Files with rules of your own in SecLang, in order; reloaded when they or their lists change.
+	// Files with rules of your own in SecLang, in order; sluice reload applies edits of them and their lists.
 	Rules []string `yaml:"rules" file:"true"`
 
 	// Size limits for inspected requests. In block, a larger one gets 403; for limits.body, limits.over decides.

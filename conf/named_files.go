@@ -1,9 +1,6 @@
 package conf
 
-import (
-	"maps"
-	"slices"
-)
+import "slices"
 
 // NamedFile is a file that a setting names, such as a certificate. Loading the configuration does not read it.
 type NamedFile struct {
@@ -25,16 +22,6 @@ func (d *Document) PinnedRules() map[string]string {
 		return nil
 	}
 	return d.sources.rules
-}
-
-// With returns sources whose paths and digest also cover further files.
-func (s *Sources) With(files []string) *Sources {
-	more := *s
-	more.sums = maps.Clone(s.sums)
-	for _, file := range files {
-		_, _ = more.read(file) // that a file cannot be read is a part of the digest
-	}
-	return &more
 }
 
 // nameFile records that a setting names a file, and returns the name that is valid from the working directory.

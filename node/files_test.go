@@ -241,11 +241,28 @@ func TestAReloadWarnsOfAFileThatIsNotInUse(t *testing.T) {
 routes: [{path: /*, service: s, auth: none}]
 services: {s: {upstreams: ['https://NEIGHBOUR'], openapi: {file: api.json}}}
 alerts: {webhooks: [{url: 'https://NEIGHBOUR', tls: {ca: ca.pem}}]}`)
-	for _, name := range []string{"cert.pem", "geo.mmdb", "api.json", "ca.pem"} {
+	for name, setting := range map[string]string{
+		"cert.pem": "listeners[0].tls.certificates[0].cert", "geo.mmdb": "waf.geo.database",
+		"api.json": "services.s.openapi.file", "ca.pem": "alerts.webhooks[0].tls.ca",
+	} {
 		n.write(name, "broken")
-		result, ok := n.app.reloader.Reload(t.Context())
-		if !ok || !slices.ContainsFunc(result.Problems, func(p conf.Problem) bool { return strings.Contains(p.Message, name) }) {
-			t.Errorf("with a broken %s, the reload says %+v", name, result)
+		isIt := func(p conf.Problem) bool { return p.Path == setting && strings.Contains(p.Message, name) }
+		for range 2 {
+			result, ok := n.app.reloader.Reload(t.Context())
+			if !ok || !slices.ContainsFunc(result.Problems, isIt) {
+				t.Errorf("with a broken %s, the reload says %+v", name, result)
+			}
 		}
+	}
+}
+
+func TestAReloadWarnsOfLinesThatAreNoAddress(t *testing.T) {
+	long.Test(t)
+	n := startEditedNode(t, "", "waf: {mode: block, rules: [clients.conf]}")
+	n.write("networks", "# bots\n::1, 10.1.0.0/16,\r\n10.0.0.2 # bot\n")
+	result, ok := n.app.reloader.Reload(t.Context())
+	isIt := func(p conf.Problem) bool { return p.Advisory && strings.Contains(p.Message, "networks:3:") }
+	if !ok || !slices.ContainsFunc(result.Problems, isIt) {
+		t.Errorf("the reload says %+v", result)
 	}
 }

@@ -38,6 +38,22 @@ func describe(was, now *conf.Document, edited []conf.NamedFile) (*configapi.Appl
 	return applied, e
 }
 
+// merged returns one report for two changes. earlier may be nil.
+func merged(earlier, later *configapi.Applied) *configapi.Applied {
+	if earlier == nil {
+		return later
+	}
+	all := slices.Clone(earlier.Changes)
+	for _, c := range later.Changes {
+		if !slices.Contains(all, c) {
+			all = append(all, c)
+		}
+	}
+	listed := all[:min(len(all), maxChanges)]
+	more := earlier.More + later.More + len(all) - len(listed)
+	return &configapi.Applied{Time: later.Time, Changes: listed, More: more}
+}
+
 // rejectionEntry returns the audit entry for a file that has not replaced the configuration in force.
 func rejectionEntry(inForce *conf.Document, reason error) *store.Entry {
 	e := fileEntry(inForce)

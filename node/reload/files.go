@@ -10,8 +10,7 @@ import (
 	"sluice/waf/crs"
 )
 
-// rulesSetting names the firewall's rule files. Saving one of them starts a reload. The users of most other files
-// follow them without one.
+// rulesSetting names the firewall's rule files.
 const rulesSetting = "waf.rules"
 
 // maxHashedBytes is the size above which a file, such as a GeoIP database, is compared by its size and time.
@@ -45,28 +44,31 @@ func versionOfContent(content []byte) version {
 // Files has the versions of the files that a configuration names, at one moment. The zero value has no files.
 type Files struct {
 	named    []conf.NamedFile
-	rules    []string // the rule files, and the files that their rules name
+	rules    crs.Reading
 	versions map[string]version
 }
 
 // ReadFiles returns the present versions of the files that a configuration names. It pins the firewall's rules in
 // sources, so that exactly these versions come into force, and a later broken one holds up no change in Kubernetes.
-func ReadFiles(sources *conf.Sources) Files {
+func ReadFiles(sources *conf.Sources) Files { return readFiles(sources, nil) }
+
+// readFiles is like [ReadFiles], but does not read the lists and schemas in kept again.
+func readFiles(sources *conf.Sources, kept crs.Files) Files {
+	var ruleFiles []string
 	f := Files{versions: map[string]version{}}
 	for _, file := range sources.Named() {
 		if strings.HasPrefix(file.Setting, rulesSetting) {
-			f.rules = append(f.rules, file.Name)
+			ruleFiles = append(ruleFiles, file.Name)
 		} else {
 			f.named = append(f.named, file)
 		}
 	}
-	var texts crs.Files
-	texts, f.rules = crs.ReadFiles(f.rules)
-	sources.PinRules(texts)
-	for name, text := range texts {
+	f.rules = crs.ReadFiles(ruleFiles, kept)
+	sources.PinRules(f.rules.Texts)
+	for name, text := range f.rules.Texts {
 		f.versions[name] = versionOfContent([]byte(text))
 	}
-	for _, name := range f.rules {
+	for _, name := range f.rules.Names {
 		f.named = append(f.named, conf.NamedFile{Setting: rulesSetting, Name: name})
 	}
 	for _, file := range f.named {
@@ -97,19 +99,29 @@ func (f Files) editedSince(before Files) []conf.NamedFile {
 	})
 }
 
-// emptiedSince returns an error if a rule file or a list has become empty, as it does when the command that writes it
-// fails.
-func (f Files) emptiedSince(before Files) conf.Problems {
-	empty := versionOfContent(nil)
-	for _, name := range f.rules {
-		if f.versions[name] == empty && before.versions[name].size > 0 {
-			return conf.Problems{{
-				Position: conf.Position{File: name}, Message: "the file is now empty, and may be half written",
-				Hint: "run sluice reload if that is intended, or leave a comment in it",
-			}}
+// checkLists reports the edited lists that have no entries, which is what a failed download leaves behind.
+func (f Files) checkLists(before Files, doc *conf.Document) (problems conf.Problems) {
+	for _, name := range f.rules.Names {
+		was, wasList := before.rules.Lists[name]
+		list, isList := f.rules.Lists[name]
+		if !wasList || !isList || list == was {
+			continue
+		}
+		shown := doc.Concealer().Replace(name)
+		switch count := list.Count(); {
+		case count.Entries > 0:
+		case count.BadLines > 0:
+			problems = append(problems, conf.Problem{
+				Position: doc.Pos(rulesSetting), Path: rulesSetting,
+				Message: "no line of the list " + shown + " is an IP address or a network",
+				Hint:    "check the command that writes it, and put comments on their own lines",
+			})
+		case was.Count().Entries > 0:
+			problems = append(problems, doc.Advice(rulesSetting, "the list "+shown+" is now empty",
+				"if that is not intended, restore it and run sluice reload"))
 		}
 	}
-	return nil
+	return problems
 }
 
 // changesOf describes edited files of doc. It shows nothing of their content, which may be a private key.

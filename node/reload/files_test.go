@@ -1,38 +1,84 @@
 package reload
 
 import (
-	"os"
+	"log/slog"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
+	"sluice/conf"
 	"sluice/internal/must"
-	"sluice/internal/testkit"
 )
 
-func TestSavingARuleFileOrItsListReloads(t *testing.T) {
-	f := follow(t)
+const (
+	withRules = oneRoute + "waf: {rules: [own.conf]}\n"
+	listRule  = `SecRule REMOTE_ADDR "@ipMatchFromFile list" "id:1,deny"`
+)
+
+// withList returns a reloader that does not run, and the names of its rule file and its IP list.
+func withList(t *testing.T) (r *Reloader, rules, list string) {
 	dir := t.TempDir()
-	rules, list := filepath.Join(dir, "own.conf"), filepath.Join(dir, "list")
-	replace := func(name, text string) {
-		save(t, name+".new", text)
-		must.Do(os.Rename(name+".new", name))
-	}
-	replace(rules, "# none yet")
-	replace(f.o.File, oneRoute+"waf: {rules: ['"+rules+"']}")
-	f.next(t)
-	for _, edit := range [][2]string{{rules, `SecRule ARGS "@pmf list" "id:1,deny"`}, {list, "one"}, {list, "two"}} {
-		replace(edit[0], edit[1])
-		if got := f.next(t).PinnedRules()[edit[0]]; got != edit[1] {
-			t.Fatalf("%s is applied with %q, want %q", edit[0], got, edit[1])
+	file := filepath.Join(dir, "sluice.yaml")
+	rules, list = filepath.Join(dir, "own.conf"), filepath.Join(dir, "list")
+	save(t, file, withRules)
+	save(t, rules, listRule)
+	save(t, list, "10.0.0.1")
+	doc, problems := conf.Load(file)
+	must.Do(problems.Err())
+	return New(Options{
+		File: file, Log: slog.New(slog.DiscardHandler), InForce: doc, Files: ReadFiles(doc.Sources()),
+		Apply: func(*conf.Document) conf.Problems { return nil },
+	}), rules, list
+}
+
+func mentions(problems conf.Problems, text string) bool {
+	return slices.ContainsFunc(problems, func(p conf.Problem) bool { return strings.Contains(p.Message, text) })
+}
+
+func TestAListAppliesOnlyOnRequest(t *testing.T) {
+	r, rules, list := withList(t)
+	save(t, rules, listRule+"\n")
+	save(t, list, "\n")
+	for _, c := range []struct{ added, rules string }{{"# a", listRule}, {"logs: {level: debug}", listRule + "\n"}} {
+		save(t, r.o.File, withRules+c.added)
+		r.reload(false)
+		if got := r.InForce().PinnedRules(); got[list] != "10.0.0.1" || got[rules] != c.rules {
+			t.Errorf("a save of %q applies %q", c.added, got)
 		}
 	}
-	replace(list, "")
-	testkit.Await(t, "the emptied list is rejected", func() bool {
-		err := f.Trouble()
-		return err != nil && strings.Contains(err.Error(), "now empty")
-	})
-	if result, ok := f.Reload(t.Context()); !ok || !result.Changed {
-		t.Errorf("the emptied list is not applied on request: %+v", result)
+	result, ok := r.Reload(t.Context())
+	if !ok || r.InForce().PinnedRules()[list] != "\n" || !mentions(result.Problems, "is now empty") {
+		t.Errorf("the reload says %+v", result)
+	}
+}
+
+func TestAnIPListWithoutAnAddressIsRejected(t *testing.T) {
+	r, _, list := withList(t)
+	save(t, list, "<html>502 Bad Gateway</html>\n")
+	if result, ok := r.Reload(t.Context()); ok || r.InForce().PinnedRules()[list] != "10.0.0.1" {
+		t.Errorf("the reload says %+v", result)
+	}
+	resume, err := r.Pause()
+	resume(false)
+	if err == nil {
+		t.Error("a successor may read the list")
+	}
+}
+
+func TestAnEditOfFilesKeepsTheReportAndTheWarnings(t *testing.T) {
+	r, _, list := withList(t)
+	save(t, r.o.File, withRules+"auth: {tenant_header: {name: X-Org}}")
+	r.reload(false)
+	for _, c := range []struct{ list, first string }{{"10.0.0.2", "auth"}, {"10.0.0.3", "waf"}} {
+		save(t, list, c.list)
+		result, ok := r.Reload(t.Context())
+		if !ok || !mentions(result.Problems, "pose as any tenant") {
+			t.Fatalf("the reload says %+v", result)
+		}
+		changes := result.Applied.Changes
+		if sectionOf(changes[0].Path) != c.first || changes[len(changes)-1].Path != rulesSetting {
+			t.Errorf("with %s, the changes are %+v", c.list, changes)
+		}
 	}
 }

@@ -39,7 +39,7 @@ type Reloader struct {
 	appliedAt time.Time     // when inForce was applied; zero: at the start
 	replaced  bool          // a successor has taken over and follows the file
 
-	filesInForce, filesRead Files // those that inForce and sources name
+	filesInForce Files // those that inForce names
 
 	unreported *configapi.Applied // the last change, until Reload has returned it
 	moves      []move             // that policies have not followed
@@ -57,7 +57,8 @@ type Options struct {
 
 	// Files are those that InForce names, from before they were used.
 	Files Files
-	// Reread is called before Apply if such a file was edited, and returns warnings. It may be nil.
+	// Reread is called before Apply if such a file was edited, and after each requested reload, which shows its
+	// warnings. It may be nil.
 	Reread func(*conf.Document) conf.Problems
 
 	// NeedsUpgrade returns the settings of a document that this process cannot apply. nil: there are none.
@@ -83,7 +84,10 @@ func (r *Reloader) Pause() (resume func(replaced bool), err error) {
 	r.paused.Lock()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	_, _, unfit := r.load()
+	doc, problems, unfit := r.load()
+	if unfit == nil && problems.Err() == nil {
+		unfit = ReadFiles(r.sources).checkLists(r.filesInForce, doc)
+	}
 	return func(replaced bool) {
 		r.mu.Lock()
 		r.replaced = replaced
@@ -108,21 +112,18 @@ func (r *Reloader) load() (doc *conf.Document, problems, unfit conf.Problems) {
 	}
 	before := r.watch.State()
 	doc, r.sources, problems = conf.LoadSources(r.o.File, r.lookupEnv)
-	r.filesRead = ReadFiles(r.sources)
-	r.sources = r.sources.With(r.filesRead.rules)
 	after := r.watch.State()
 	if after != before && !after.Writing {
 		// The last event of a save can come late, even after an atomic one: a child of the writing process may have
 		// inherited the open file for a moment. The content is the same then.
 		_, again, _ := conf.LoadSources(r.o.File, r.lookupEnv)
-		sameFiles := len(ReadFiles(again).editedSince(r.filesRead)) == 0
-		if sameFiles && again.With(r.filesRead.rules).Digest() == r.sources.Digest() {
+		if again.Digest() == r.sources.Digest() {
 			before, after = after, r.watch.State()
 		}
 	}
 	r.watch.Replace(r.sources.Paths)
 	switch emptied := r.emptied(); {
-	case (after.Writing || after != before) && len(r.sources.Files())+len(r.filesRead.rules) > 1:
+	case (after.Writing || after != before) && len(r.sources.Files()) > 1:
 		unfit = because(r.o.File, "one of the files is still being written",
 			"they are applied when the writing process has closed it")
 	case after.Writing || after != before:
@@ -158,6 +159,8 @@ func (r *Reloader) Reload(ctx context.Context) (configapi.Reloaded, bool) {
 	if r.o.NeedsUpgrade != nil {
 		result.NeedsUpgrade = r.o.NeedsUpgrade(r.InForce())
 	}
+	warnings, failure := r.reread(r.InForce())
+	result.Problems = slices.Concat(result.Problems, warnings, failure)
 	if r.o.Warnings != nil {
 		result.Problems = append(result.Problems, r.o.Warnings()...)
 	}
@@ -190,14 +193,12 @@ func (r *Reloader) reload(requested bool) (configapi.Reloaded, *store.Entry) {
 	if unusable != nil {
 		problems = unusable
 	}
-	edited := r.filesRead.editedSince(r.filesInForce)
 	sameSettings := problems.Err() == nil && doc.Same(r.inForce)
-	if sameSettings && !requested {
-		problems = append(problems, r.filesRead.emptiedSince(r.filesInForce)...)
-	}
+	files := r.filesToApply(requested, sameSettings)
+	edited := files.editedSince(r.filesInForce)
 	if sameSettings && len(edited) == 0 {
 		r.inForce, r.refusal = doc, nil // the settings may be in other files now
-		r.keepWarnings(problems, lossesOf(r.moves, doc, r.o.Policies).with(r.effects, doc))
+		r.keepWarnings(problems, r.lossesLeft(doc))
 		return configapi.Reloaded{Hash: doc.Hash(), Problems: slices.Clone(r.warnings)}, nil
 	}
 	var applied *configapi.Applied
@@ -206,7 +207,13 @@ func (r *Reloader) reload(requested bool) (configapi.Reloaded, *store.Entry) {
 	if problems.Err() == nil {
 		failure := doc.Step("compare", func() {
 			applied, entry = describe(r.inForce, doc, edited)
-			lost = r.lossesBy(doc)
+			problems = append(problems, files.checkLists(r.filesInForce, doc)...)
+			if sameSettings {
+				applied = merged(r.unreported, applied)
+				lost = r.lossesLeft(doc)
+			} else {
+				lost = r.lossesBy(doc)
+			}
 		})
 		problems = append(problems, failure...)
 	}
@@ -225,7 +232,7 @@ func (r *Reloader) reload(requested bool) (configapi.Reloaded, *store.Entry) {
 		return configapi.Reloaded{Hash: r.inForce.Hash(), Problems: problems}, rejectionEntry(r.inForce, err)
 	}
 	r.inForce = doc
-	r.filesInForce = r.filesRead
+	r.filesInForce = files
 	r.unreported = applied
 	r.refusal = nil
 	r.appliedAt = time.Now()
@@ -236,16 +243,40 @@ func (r *Reloader) reload(requested bool) (configapi.Reloaded, *store.Entry) {
 	return configapi.Reloaded{Hash: doc.Hash(), Changed: true, Problems: problems, Applied: applied}, entry
 }
 
+// filesToApply returns the files that belong to the last load, and pins its rules. Edits of lists wait for a requested
+// reload, because programs write them, and may have failed or be halfway through.
+func (r *Reloader) filesToApply(requested, sameSettings bool) Files {
+	switch {
+	case requested:
+		return ReadFiles(r.sources)
+	case sameSettings:
+		r.sources.PinRules(r.filesInForce.rules.Texts)
+		return r.filesInForce
+	}
+	return readFiles(r.sources, r.filesInForce.rules.Texts)
+}
+
 // apply applies doc and the edits of the files that it names.
 func (r *Reloader) apply(doc *conf.Document, edited []conf.NamedFile) conf.Problems {
-	var warnings conf.Problems
-	if len(edited) > 0 && r.o.Reread != nil {
-		failure := doc.Step("files", func() { warnings = r.o.Reread(doc) })
+	if len(edited) > 0 {
+		_, failure := r.reread(doc) // its warnings may be about files that doc no longer names
 		if failure != nil {
 			return failure
 		}
 	}
-	return append(r.o.Apply(doc), warnings...)
+	return r.o.Apply(doc)
+}
+
+func (r *Reloader) reread(doc *conf.Document) (warnings, failure conf.Problems) {
+	if r.o.Reread != nil {
+		failure = doc.Step("files", func() { warnings = r.o.Reread(doc) })
+	}
+	return warnings, failure
+}
+
+// lossesLeft returns the losses of earlier changes that still hold. doc has the settings in force.
+func (r *Reloader) lossesLeft(doc *conf.Document) losses {
+	return lossesOf(r.moves, doc, r.o.Policies).with(r.effects, doc)
 }
 
 // lossesBy returns the losses of a change to doc. Those of earlier changes count until Reload has returned them,

@@ -278,8 +278,8 @@ func (s *Store) Run(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// Reread loads the files that have changed without waiting for the next poll, and returns [Store.Trouble].
-func (s *Store) Reread() error {
+// Reread loads the files that have changed without waiting for the next poll. It returns which are not in use.
+func (s *Store) Reread() (faults []error) {
 	s.mu.Lock()
 	watched := maps.Clone(s.watched)
 	s.mu.Unlock()
@@ -292,8 +292,11 @@ func (s *Store) Reread() error {
 		case *certs.CAs:
 			files.Check()
 		}
+		if err := files.Trouble(); err != nil {
+			faults = append(faults, err)
+		}
 	}
-	return s.Trouble()
+	return faults
 }
 
 // Trouble returns which files are not in use or out of date, or nil.

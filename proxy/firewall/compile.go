@@ -25,7 +25,7 @@ type compiler struct {
 func (f *Firewall) Compile(doc *conf.Document, live *Rules) (Rules, conf.Problems) {
 	base := Rules{gates: gatesFor(&doc.WAF.Engine, live.gates), files: doc.PinnedRules()}
 	if base.files == nil {
-		base.files, _ = crs.ReadFiles(doc.WAF.Rules)
+		base.files = crs.ReadFiles(doc.WAF.Rules, nil).Texts
 	}
 	rules, problems := f.Recompile(doc, &base, nil, live)
 	return rules, append(problems, rules.warnings(doc)...)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"slices"
+	"strings"
 
 	"sluice/internal/textfile"
 	"sluice/waf/seclang"
@@ -16,17 +17,27 @@ import (
 // is immutable. A file that could not be read is left to [NewRuleSet], which reports the error.
 type Files map[string]string
 
+// Reading is the result of [ReadFiles].
+type Reading struct {
+	Texts Files
+	Names []string        // also of the files that are missing
+	Lists map[string]List // by their names
+}
+
 type fileReader struct {
 	texts Files
 	tried map[string]bool
+	lists map[string]List
 }
 
-// ReadFiles reads rule files and the files that their rules name. names also has those that are missing.
-func ReadFiles(ruleFiles []string) (_ Files, names []string) {
-	f := &fileReader{texts: Files{}, tried: map[string]bool{}}
+// ReadFiles reads rule files and the files that their rules name. It takes the latter from kept, if they are there.
+func ReadFiles(ruleFiles []string, kept Files) Reading { return readFiles(ruleFiles, nil, kept) }
+
+func readFiles(ruleFiles []string, keptRules, keptLists Files) Reading {
+	f := &fileReader{texts: Files{}, tried: map[string]bool{}, lists: map[string]List{}}
 	var budget ownBudget
 	for _, name := range ruleFiles {
-		f.read(name)
+		f.read(name, keptRules)
 		directives, _ := seclang.Split(name, f.texts[name])
 		if budget.takeDirectives(name, len(directives)) != nil {
 			continue
@@ -34,20 +45,24 @@ func ReadFiles(ruleFiles []string) (_ Files, names []string) {
 		rules, _ := seclang.Rules(directives)
 		for _, r := range rules {
 			for _, link := range r.Links() {
-				f.readFirst(placesOfFile(link))
+				f.readNamedBy(link, keptLists)
 			}
 		}
 	}
-	return f.texts, slices.Sorted(maps.Keys(f.tried))
+	return Reading{Texts: f.texts, Names: slices.Sorted(maps.Keys(f.tried)), Lists: f.lists}
 }
 
 // read reports whether the file could be read. It leaves pipes and devices alone, because they may block.
-func (f *fileReader) read(name string) bool {
+func (f *fileReader) read(name string, kept Files) bool {
 	if f.tried[name] {
 		_, found := f.texts[name]
 		return found
 	}
 	f.tried[name] = true
+	if text, found := kept[name]; found {
+		f.texts[name] = text
+		return true
+	}
 	info, err := os.Stat(name)
 	if err != nil || !info.Mode().IsRegular() {
 		return false
@@ -60,11 +75,17 @@ func (f *fileReader) read(name string) bool {
 	return true
 }
 
-func (f *fileReader) readFirst(names []string) {
-	for _, name := range names {
-		if f.read(name) {
-			return
+// readNamedBy reads the file that a condition names, if any.
+func (f *fileReader) readNamedBy(link *seclang.Rule, kept Files) {
+	for _, name := range placesOfFile(link) {
+		if !f.read(name, kept) {
+			continue
 		}
+		if link.Op.Name != "validateSchema" {
+			ofAddresses := f.lists[name].ofAddresses || strings.HasPrefix(link.Op.Name, "ipMatch")
+			f.lists[name] = List{text: f.texts[name], ofAddresses: ofAddresses}
+		}
+		return
 	}
 }
 

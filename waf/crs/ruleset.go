@@ -69,7 +69,8 @@ func NewRuleSet(p Profile) (*RuleSet, error) {
 func (p Profile) build(text *loaded) (_ *RuleSet, err error) {
 	e := &RuleSet{
 		rules: make(map[int]Rule), tags: make(map[string][]int), otherNames: sync.OnceValue(p.otherNames),
-		profile: p, byContext: p.views() != nil, textsOnly: !p.Web && len(p.Rules) == 0, warnings: text.warnings,
+		profile: p, byContext: p.views() != nil, textsOnly: !p.Web && len(p.Rules) == 0,
+		warnings: slices.Concat(text.warnings, p.listWarnings()),
 	}
 	defer func() {
 		if err != nil {

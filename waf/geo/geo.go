@@ -197,16 +197,18 @@ func (f *Files) Run(ctx context.Context) error {
 	return nil
 }
 
-// Reread reads the files that have changed without waiting for the next poll. It returns which are not in use, or nil.
-func (f *Files) Reread() error {
+// Reread reads the files that have changed without waiting for the next poll. It returns which are not in use.
+func (f *Files) Reread() []error {
 	f.reload()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var list []error
 	for _, d := range f.all {
-		list = append(list, d.Trouble())
+		if err := d.Trouble(); err != nil {
+			list = append(list, err)
+		}
 	}
-	return telemetry.Troubles(list...)
+	return list
 }
 
 // reload reads the files that have changed.

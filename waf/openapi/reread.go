@@ -8,11 +8,10 @@ import (
 	"time"
 
 	"sluice/internal/wait"
-	"sluice/telemetry"
 )
 
-// RereadFiles reads the documents in files now. It returns which of these files are not in use, or nil.
-func (l *Library) RereadFiles(ctx context.Context) error {
+// RereadFiles reads the documents in files now. It returns which of these files are not in use.
+func (l *Library) RereadFiles(ctx context.Context) []error {
 	l.mu.Lock()
 	sources := slices.Collect(maps.Values(l.sources))
 	l.mu.Unlock()
@@ -25,7 +24,7 @@ func (l *Library) RereadFiles(ctx context.Context) error {
 			faults = append(faults, fmt.Errorf("the previous version of %s stays in use: %s", s.location.File, why))
 		}
 	}
-	return telemetry.Troubles(faults...)
+	return faults
 }
 
 // reread refreshes a source as soon as no other refresh owns it. It returns why that has failed, or "".
