@@ -37,7 +37,7 @@ func (d *Document) ClosedByRoot(p RootPair) Problem {
 
 // separatingKeys are the settings of a suggested route: which requests it takes, where to, and whom it admits.
 var separatingKeys = []string{
-	"host", "methods", "tenants", "tiers", "service", "strip",
+	"host", "methods", "headers", "tenants", "tiers", "service", "strip",
 	"https_only", "auth", "token_from", "require", "authorizer", "allow", "ip",
 }
 
@@ -74,26 +74,23 @@ func (r *Route) JudgesPath() bool {
 type RepeatedPath struct {
 	Route  int
 	Listed string
-	Twice  bool   // the document also lists it without the prefix
-	Remedy string // the pattern of the route to suggest; "": none, because all such paths are listed twice
+	Twice  bool // the document also lists it without the prefix
 }
 
 // JudgedTwice returns the warning that the rules for another path also apply to a repeated one.
 func (d *Document) JudgedTwice(p RepeatedPath) Problem {
 	message := fmt.Sprintf("the service's OpenAPI document lists %[2]s, but %[1]s%[2]s is also judged as %[2]s, "+
 		"because %[1]s may be the service's root path", d.Routes[p.Route].Strip, p.Listed)
-	line := d.separatingRoute(p.Route, p.Remedy)
+	line := d.separatingRoute(p.Route, d.Routes[p.Route].Strip+p.Listed) // a wildcard would open unlisted paths
 	if d.hasVariables(RootPair{Strict: p.Route, Lax: p.Route, Stripper: -1}) {
 		message = "the service's OpenAPI document lists paths with the stripped prefix, which are also judged without it"
 		line = "a route for them with all settings of this one"
 	}
-	hint := "if these are handlers of their own, add " + line
-	switch {
-	case p.Remedy == "":
-		hint = "the document also lists each such path without the prefix, so they are probably the same handlers; " +
-			"keep the routes as they are"
-	case p.Twice:
-		hint += "; the document also lists this path without the prefix, so make sure that it is not the same handler"
+	hint := "if these are handlers of their own, add " + line + "; that route skips the access rules of the shorter " +
+		"path, so first make sure that the service does not run the same handler for both"
+	if p.Twice {
+		hint = "the document also lists the path without the prefix, so these are probably the same handlers; " +
+			"give the longer path a route only if they are not"
 	}
 	return d.advice(indexPath("routes", p.Route), message, hint)
 }

@@ -53,8 +53,6 @@ func (s *snapshot) repeatedPrefix(index int) (warnings conf.Problems) {
 	}
 	prefix := conf.SplitPath(rt.Strip).Prefix()
 	listed := api.Source.Document().Below(prefix)
-	someTwice := slices.ContainsFunc(listed, func(op openapi.Prefixed) bool { return op.Twice })
-	allTwice := !slices.ContainsFunc(listed, func(op openapi.Prefixed) bool { return !op.Twice })
 	host := router.SampleHost(conf.OrAny(rt.Hosts)[0])
 	header := s.sampleHeader(index)
 	var m router.Match
@@ -67,15 +65,7 @@ func (s *snapshot) repeatedPrefix(index int) (warnings conf.Problems) {
 			if !matters || m.Alias() == "" || own.Service != rt.Service || own.Strip != rt.Strip {
 				continue
 			}
-			repeated := conf.RepeatedPath{Route: i, Listed: pattern, Twice: op.Twice}
-			switch {
-			case allTwice: // a further route would only lead past the rules
-			case !someTwice && !meetsOther && own.Path == own.Strip+"/*":
-				repeated.Remedy = own.Strip + own.Path
-			default:
-				repeated.Remedy = own.Strip + pattern
-			}
-			warning := s.doc.JudgedTwice(repeated)
+			warning := s.doc.JudgedTwice(conf.RepeatedPath{Route: i, Listed: pattern, Twice: op.Twice})
 			if !slices.ContainsFunc(warnings, func(p conf.Problem) bool { return p.Hint == warning.Hint }) {
 				warnings = append(warnings, warning)
 			}

@@ -114,7 +114,7 @@ func eachLine[T any](t *testing.T, path string, use func(T)) {
 
 func (j *judge) judgeEntry(e entry) {
 	label := e.header(labelField)
-	isSetup := label == "" && (strings.HasSuffix(e.Path, readyPath) || e.Path == "/openapi.json")
+	isSetup := label == "" && (strings.HasSuffix(e.Path, readyPath) || strings.HasSuffix(e.Path, "/openapi.json"))
 	if isSetup || label == unjudged {
 		return
 	}
