@@ -156,7 +156,8 @@ func (r *Route) forbids() bool {
 func (d *Document) writesAccessRule(i int) bool {
 	for _, s := range routeSettings {
 		at := keyPath(indexPath("routes", i), s.key)
-		if s.role.Has(Access) && (d.given[at] || d.decided[at]) {
+		isDefault := s.key == "auth" && d.Routes[i].Auth == "required" // which admits every customer
+		if s.role.Has(Access) && !isDefault && (d.given[at] || d.decided[at]) {
 			return true
 		}
 	}

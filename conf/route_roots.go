@@ -28,7 +28,7 @@ func (d *Document) ClosedByRoot(p RootPair) Problem {
 	if p.Stripper >= 0 {
 		source = d.routeAt(p.Stripper, at) + " strips"
 	}
-	return d.advice(at,
+	return d.Advice(at,
 		fmt.Sprintf("also governs %s of %s, because %s %s, which may be the service's root path",
 			p.Path, lax, source, p.Root),
 		fmt.Sprintf("if these are other handlers, add %s; "+
@@ -92,7 +92,7 @@ func (d *Document) JudgedTwice(p RepeatedPath) Problem {
 		hint = "the document also lists the path without the prefix, so these are probably the same handlers; " +
 			"give the longer path a route only if they are not"
 	}
-	return d.advice(indexPath("routes", p.Route), message, hint)
+	return d.Advice(indexPath("routes", p.Route), message, hint)
 }
 
 // OpenedByRoot returns the warning that the lax route of a pair exposes all handlers of the strict one. ok is false if
@@ -106,7 +106,7 @@ func (d *Document) OpenedByRoot(p RootPair) (_ Problem, ok bool) {
 	if d.hasVariables(p) {
 		p.Path, root = "this route", "a root path"
 	}
-	return d.advice(at,
+	return d.Advice(at,
 		fmt.Sprintf("%s may expose the handlers of %s without its access rules: the service's OpenAPI document names %s, "+
 			"and FastAPI also serves each path without its root", p.Path, d.routeAt(p.Strict, at), root),
 		"narrow this route to the public paths; if the service has no such root, add `require: []` to it"), true
@@ -138,10 +138,4 @@ func (d *Document) hasVariableIn(setting string) bool {
 		}
 	}
 	return false
-}
-
-func (d *Document) advice(path, message, hint string) Problem {
-	return Problem{
-		Position: d.Pos(path), Path: path, Severity: SeverityWarning, Advisory: true, Message: message, Hint: hint,
-	}
 }

@@ -41,6 +41,7 @@ func TestAnEditSaysWhomItLetsIn(t *testing.T) {
 		{narrowed + " > " + admin, ""},
 		{narrowed + " | /a/*, respond: {status: 403}", ""},
 		{closed + " > " + reopened, "routes[3]: now serves DELETE requests of the route /a/* without its respond"},
+		{closed + " > " + reopened + ", auth: required", "without its respond"},
 		{closed + " > " + reopened + ", require: [x]", ""},
 		{closed + " > " + reopened + " > " + reopened + ", require: []", ""},
 		{closed + " > " + closed + " | /b", ""},

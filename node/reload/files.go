@@ -99,15 +99,23 @@ func (f Files) editedSince(before Files) []conf.NamedFile {
 	})
 }
 
-// checkLists reports the edited lists that have no entries, which is what a failed download leaves behind.
-func (f Files) checkLists(before Files, doc *conf.Document) (problems conf.Problems) {
+// checkEntries reports the edited rule files and lists without entries, which a failed download leaves behind.
+func (f Files) checkEntries(before Files, doc *conf.Document) (problems conf.Problems) {
 	for _, name := range f.rules.Names {
 		was, wasList := before.rules.Lists[name]
 		list, isList := f.rules.Lists[name]
-		if !wasList || !isList || list == was {
+		if f.versions[name] == before.versions[name] {
 			continue
 		}
 		shown := doc.Concealer().Replace(name)
+		emptied := doc.Advice(rulesSetting, shown+" is now empty",
+			"if that is not intended, restore it and run sluice reload")
+		if !wasList || !isList {
+			if text, found := f.rules.Texts[name]; found && isBlank(text) && !isBlank(before.rules.Texts[name]) {
+				problems = append(problems, emptied)
+			}
+			continue
+		}
 		switch count := list.Count(); {
 		case count.Entries > 0:
 		case count.BadLines > 0:
@@ -117,12 +125,13 @@ func (f Files) checkLists(before Files, doc *conf.Document) (problems conf.Probl
 				Hint:    "check the command that writes it, and put comments on their own lines",
 			})
 		case was.Count().Entries > 0:
-			problems = append(problems, doc.Advice(rulesSetting, "the list "+shown+" is now empty",
-				"if that is not intended, restore it and run sluice reload"))
+			problems = append(problems, emptied)
 		}
 	}
 	return problems
 }
+
+func isBlank(text string) bool { return strings.TrimSpace(text) == "" }
 
 // changesOf describes edited files of doc. It shows nothing of their content, which may be a private key.
 func changesOf(edited []conf.NamedFile, doc *conf.Document) (changes []conf.Change) {

@@ -36,20 +36,55 @@ func mentions(problems conf.Problems, text string) bool {
 	return slices.ContainsFunc(problems, func(p conf.Problem) bool { return strings.Contains(p.Message, text) })
 }
 
-func TestAListAppliesOnlyOnRequest(t *testing.T) {
-	r, rules, list := withList(t)
-	save(t, rules, listRule+"\n")
+func TestAListAloneAppliesOnlyOnRequest(t *testing.T) {
+	r, _, list := withList(t)
 	save(t, list, "\n")
-	for _, c := range []struct{ added, rules string }{{"# a", listRule}, {"logs: {level: debug}", listRule + "\n"}} {
-		save(t, r.o.File, withRules+c.added)
+	for _, added := range []string{"# a", "logs: {level: debug}"} {
+		save(t, r.o.File, withRules+added)
 		r.reload(false)
-		if got := r.InForce().PinnedRules(); got[list] != "10.0.0.1" || got[rules] != c.rules {
-			t.Errorf("a save of %q applies %q", c.added, got)
+		if got := r.InForce().PinnedRules(); got[list] != "10.0.0.1" {
+			t.Errorf("a save of %q applies %q", added, got)
 		}
 	}
 	result, ok := r.Reload(t.Context())
 	if !ok || r.InForce().PinnedRules()[list] != "\n" || !mentions(result.Problems, "is now empty") {
 		t.Errorf("the reload says %+v", result)
+	}
+}
+
+func TestASavedSettingAppliesNewRulesWithTheirLists(t *testing.T) {
+	r, rules, list := withList(t)
+	save(t, rules, listRule+"\n")
+	save(t, list, "10.0.0.2")
+	for _, c := range []struct{ added, rules, list string }{
+		{"# a", listRule, "10.0.0.1"},
+		{"logs: {level: debug}", listRule + "\n", "10.0.0.2"},
+	} {
+		save(t, r.o.File, withRules+c.added)
+		r.reload(false)
+		if got := r.InForce().PinnedRules(); got[list] != c.list || got[rules] != c.rules {
+			t.Errorf("a save of %q applies %q", c.added, got)
+		}
+	}
+}
+
+func TestAnEmptiedRuleFileIsNamed(t *testing.T) {
+	r, rules, _ := withList(t)
+	save(t, rules, "\n")
+	if result, ok := r.Reload(t.Context()); !ok || !mentions(result.Problems, "own.conf is now empty") {
+		t.Errorf("the reload says %+v", result)
+	}
+}
+
+func TestASaveBeforeAFailedUpgradeIsStillNew(t *testing.T) {
+	r, _, _ := withList(t)
+	handled := r.lastRead().Digest()
+	save(t, r.o.File, withRules+"logs: {level: debug}")
+	resume, err := r.Pause()
+	must.Do(err)
+	resume(false)
+	if r.lastRead().Digest() != handled {
+		t.Error("the save counts as handled, so nothing will apply it")
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"slices"
 	"sync"
@@ -84,10 +85,12 @@ func (r *Reloader) Pause() (resume func(replaced bool), err error) {
 	r.paused.Lock()
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	handled := r.sources
 	doc, problems, unfit := r.load()
 	if unfit == nil && problems.Err() == nil {
-		unfit = ReadFiles(r.sources).checkLists(r.filesInForce, doc)
+		unfit = ReadFiles(r.sources).checkEntries(r.filesInForce, doc)
 	}
+	r.sources = handled // if the upgrade fails, a save that came just before it must still be applied
 	return func(replaced bool) {
 		r.mu.Lock()
 		r.replaced = replaced
@@ -207,7 +210,7 @@ func (r *Reloader) reload(requested bool) (configapi.Reloaded, *store.Entry) {
 	if problems.Err() == nil {
 		failure := doc.Step("compare", func() {
 			applied, entry = describe(r.inForce, doc, edited)
-			problems = append(problems, files.checkLists(r.filesInForce, doc)...)
+			problems = append(problems, files.checkEntries(r.filesInForce, doc)...)
 			if sameSettings {
 				applied = merged(r.unreported, applied)
 				lost = r.lossesLeft(doc)
@@ -244,7 +247,7 @@ func (r *Reloader) reload(requested bool) (configapi.Reloaded, *store.Entry) {
 }
 
 // filesToApply returns the files that belong to the last load, and pins its rules. Edits of lists wait for a requested
-// reload, because programs write them, and may have failed or be halfway through.
+// reload or for new rules, because programs write them, and may have failed or be halfway through.
 func (r *Reloader) filesToApply(requested, sameSettings bool) Files {
 	switch {
 	case requested:
@@ -253,7 +256,11 @@ func (r *Reloader) filesToApply(requested, sameSettings bool) Files {
 		r.sources.PinRules(r.filesInForce.rules.Texts)
 		return r.filesInForce
 	}
-	return readFiles(r.sources, r.filesInForce.rules.Texts)
+	files := readFiles(r.sources, r.filesInForce.rules.Texts)
+	if !maps.Equal(files.rules.Texts, r.filesInForce.rules.Texts) {
+		return ReadFiles(r.sources)
+	}
+	return files
 }
 
 // apply applies doc and the edits of the files that it names.
