@@ -10,7 +10,6 @@ import (
 
 	"sluice/conf"
 	"sluice/proxy/router"
-	"sluice/waf/openapi"
 )
 
 // maxPrefixWarnings bounds the warnings about one prefix, below which a document may have thousands of paths.
