@@ -46,6 +46,7 @@ type Files struct {
 	named    []conf.NamedFile
 	rules    crs.Reading
 	versions map[string]version
+	findings conf.Problems // of checkEntries, when these versions were applied
 }
 
 // ReadFiles returns the present versions of the files that a configuration names. It pins the firewall's rules in

@@ -71,6 +71,8 @@ func TestASavedSettingAppliesNewRulesWithTheirLists(t *testing.T) {
 func TestAnEmptiedRuleFileIsNamed(t *testing.T) {
 	r, rules, _ := withList(t)
 	save(t, rules, "\n")
+	save(t, r.o.File, withRules+"logs: {level: debug}")
+	r.reload(false)
 	if result, ok := r.Reload(t.Context()); !ok || !mentions(result.Problems, "own.conf is now empty") {
 		t.Errorf("the reload says %+v", result)
 	}

@@ -90,6 +90,9 @@ func (r *Reloader) Pause() (resume func(replaced bool), err error) {
 	if unfit == nil && problems.Err() == nil {
 		unfit = ReadFiles(r.sources).checkEntries(r.filesInForce, doc)
 	}
+	if unfit.Err() == nil {
+		r.logWarnings(unfit) // the successor does not know the previous files
+	}
 	r.sources = handled // if the upgrade fails, a save that came just before it must still be applied
 	return func(replaced bool) {
 		r.mu.Lock()
@@ -201,7 +204,7 @@ func (r *Reloader) reload(requested bool) (configapi.Reloaded, *store.Entry) {
 	edited := files.editedSince(r.filesInForce)
 	if sameSettings && len(edited) == 0 {
 		r.inForce, r.refusal = doc, nil // the settings may be in other files now
-		r.keepWarnings(problems, r.lossesLeft(doc))
+		r.keepWarnings(slices.Concat(problems, r.filesInForce.findings), r.lossesLeft(doc))
 		return configapi.Reloaded{Hash: doc.Hash(), Problems: slices.Clone(r.warnings)}, nil
 	}
 	var applied *configapi.Applied
@@ -210,7 +213,8 @@ func (r *Reloader) reload(requested bool) (configapi.Reloaded, *store.Entry) {
 	if problems.Err() == nil {
 		failure := doc.Step("compare", func() {
 			applied, entry = describe(r.inForce, doc, edited)
-			problems = append(problems, files.checkEntries(r.filesInForce, doc)...)
+			files.findings = files.checkEntries(r.filesInForce, doc)
+			problems = append(problems, files.findings...)
 			if sameSettings {
 				applied = merged(r.unreported, applied)
 				lost = r.lossesLeft(doc)
@@ -240,10 +244,14 @@ func (r *Reloader) reload(requested bool) (configapi.Reloaded, *store.Entry) {
 	r.refusal = nil
 	r.appliedAt = time.Now()
 	r.o.Log.Info("configuration applied", telemetry.KeyFile, r.o.File, telemetry.KeyHash, doc.Hash())
-	for _, p := range problems {
+	r.logWarnings(problems)
+	return configapi.Reloaded{Hash: doc.Hash(), Changed: true, Problems: problems, Applied: applied}, entry
+}
+
+func (r *Reloader) logWarnings(warnings conf.Problems) {
+	for _, p := range warnings {
 		r.o.Log.Warn("configuration warning", telemetry.KeyPath, p.Path, "warning", p.Error())
 	}
-	return configapi.Reloaded{Hash: doc.Hash(), Changed: true, Problems: problems, Applied: applied}, entry
 }
 
 // filesToApply returns the files that belong to the last load, and pins its rules. Edits of lists wait for a requested
