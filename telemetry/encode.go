@@ -243,6 +243,9 @@ func AppendMember(b []byte, name, text string, limit int) []byte {
 	return appendOptional(b, `,"`+name+`":"`, text, limit)
 }
 
+// LoggedName returns a name, such as that of an operation, as the access log has it: escaped, and cut if it is long.
+func LoggedName(name string) string { return string(AppendText(nil, name, maxName)) }
+
 // plain has the bytes that need no escape in a JSON string.
 var plain = func() (t [256]bool) {
 	for c := 0x20; c < 0x7f; c++ {

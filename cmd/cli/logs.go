@@ -24,6 +24,7 @@ var logConditions = map[string]string{
 	"until":       "before a time, in the same format",
 	"tenant":      "of this tenant",
 	"route":       "of the route with this name",
+	"operation":   "of the access log for this endpoint, such as 'GET /items/{id}'",
 	"status":      "with this status: 503, 5xx or '>=400'",
 	"request-id":  "with this request id",
 	"slower-than": "that took longer than this, such as 500ms",
@@ -44,6 +45,7 @@ The table of the security log leaves out operators' changes, unless --kind audit
 --request-id selects them.`,
 		Example: `  sluice logs -f --status 5xx
   sluice logs --tenant acme --since 1h --slower-than 500ms
+  sluice logs --operation 'GET /items/{id}' --status 5xx
   sluice logs security --kind waf
   sluice logs security --since 1d --grep sql -o json | jq .rule
   sluice logs --file data/access.log --request-id 01JDCN3K5T8V7XQ2M4B6A9WZ0E`,
@@ -83,7 +85,7 @@ The table of the security log leaves out operators' changes, unless --kind audit
 		if !*node && *file == "" {
 			q.Set("scope", "cluster")
 		}
-		if err := checkKind(log, q); err != nil {
+		if err := checkConditions(log, q); err != nil {
 			return err
 		}
 		call := logCall{api: a, log: log, file: *file, follow: *follow}
@@ -95,9 +97,11 @@ The table of the security log leaves out operators' changes, unless --kind audit
 	return cmd
 }
 
-// checkKind rejects a --kind that no line of the log can have.
-func checkKind(log string, q url.Values) error {
+// checkConditions rejects an --operation or a --kind that no line of the log can have.
+func checkConditions(log string, q url.Values) error {
 	switch {
+	case q.Has("operation") && log != "access":
+		return Usagef("--operation is only for the access log")
 	case !q.Has("kind"):
 		return nil
 	case log != "security":

@@ -36,6 +36,15 @@ type Query struct {
 	Matches func(line []byte) bool `json:"-"`
 }
 
+// newQuery returns the query for the lines of all nodes. q is the parsed form of the conditions.
+func newQuery(log string, conditions url.Values, q segment.Query) (query Query, err error) {
+	query = Query{Log: log, Conditions: conditions}
+	if q.Where != nil || len(q.Texts) > 0 {
+		query.Matches, err = q.Matcher(InLog)
+	}
+	return query, err
+}
+
 // Source is the source of a log's lines on a node.
 type Source struct {
 	File string // "": the log is not written to a file

@@ -80,6 +80,14 @@ type Counts struct {
 	First int64                     `json:"first"` // time of the oldest line, in Unix milliseconds
 
 	Cut map[string]bool `json:"cut"` // by dimension, whether By lacks values; 0.7.0 does not send it
+
+	KnowsOperations bool `json:"knows_operations"` // 0.8.0 ignores the condition and the dimension "operation"
+}
+
+// fit reports whether the node has counted what q asks for. A node of an earlier version may not have.
+func (c *Counts) fit(q Query) bool {
+	needsOperations := q.Conditions.Get("operation") != "" || slices.Contains(q.Count.By, "operation")
+	return c != nil && (c.KnowsOperations || !needsOperations)
 }
 
 // counts has the number of requests by their time, or by the values of a dimension.
@@ -118,11 +126,11 @@ func (c *Counts) add(more *Counts) {
 // parameter of the same name filters by one value.
 var dimensionNames = []string{
 	"address", "network", "country", "asn", "path", "agent", "tenant", "route", "subject", "key", "rule", "node",
-	"limit",
+	"limit", "operation",
 }
 
 // SliceValues is how many top values of each dimension a node returns in one [Slice], for each of the two rankings of
-// [largest]. With 13 dimensions they fit into a cluster message. Omitted values have low counts on every node.
+// [largest]. With 14 dimensions they fit into a cluster message. Omitted values have low counts on every node.
 const SliceValues = 200
 
 // counter counts lines.
@@ -224,6 +232,7 @@ func (c *counter) counts() *Counts {
 		c.result.By[name] = largest(values, c.order, c.values)
 		c.result.Cut[name] = len(c.result.By[name]) < len(values)
 	}
+	c.result.KnowsOperations = true
 	return &c.result
 }
 

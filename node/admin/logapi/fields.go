@@ -17,7 +17,7 @@ type logFields struct {
 	status                                                 int
 	client, path, agent, tenant, route, subject, key, node []byte
 	origin, rule, waf, limit, cause, tier, result, cost    []byte
-	limitKey, ending                                       []byte
+	limitKey, ending, operation                            []byte
 }
 
 func readFields(line []byte) (f logFields) {
@@ -35,6 +35,8 @@ func readFields(line []byte) (f logFields) {
 			f.tenant = value
 		case "route":
 			f.route = value
+		case "operation":
+			f.operation = value
 		case "subject":
 			f.subject = value
 		case "key_id":
@@ -79,6 +81,8 @@ func (f *logFields) value(dimension string) []byte {
 		return f.tenant
 	case "route":
 		return f.route
+	case "operation":
+		return f.operation
 	case "subject":
 		return f.subject
 	case "key":

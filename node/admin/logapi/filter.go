@@ -51,6 +51,9 @@ func filterLines(q *segment.Query, v url.Values, geoIP GeoIP, fault func(paramet
 			}
 		}
 	}
+	if name := v.Get("operation"); name != "" {
+		q.Texts = append(q.Texts, `"operation":"`+telemetry.LoggedName(name)+`"`)
+	}
 	f.kind = v.Get("kind")
 	switch {
 	case f.kind == "", f.kind == anyRefused, f.kind == anySuspect, f.kind == anyHostile, slices.Contains(Outcomes, f.kind):

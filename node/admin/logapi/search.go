@@ -174,11 +174,9 @@ func (g *Group) searchLogs(ctx context.Context, c *api.Call) error {
 			conditions.Set(name, at.UTC().Format(time.RFC3339Nano))
 		}
 	}
-	query := Query{Log: name, Conditions: conditions}
-	if q.Where != nil || len(q.Texts) > 0 {
-		if query.Matches, err = q.Matcher(InLog); err != nil {
-			return err
-		}
+	query, err := newQuery(name, conditions, q)
+	if err != nil {
+		return err
 	}
 	page, err := SearchNodes(ctx, g.Nodes(), query, q.Limit, after)
 	return c.Result(page, SearchError(err))

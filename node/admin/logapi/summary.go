@@ -84,7 +84,7 @@ func countLines(ctx context.Context, n Node, q Query) (c counted) {
 			return c
 		case err != nil, slice.NotInFile:
 			return counted{}
-		case q.Count != nil && (slice.Gone || slice.Counts == nil): // the file is gone, or the node has another version
+		case q.Count != nil && (slice.Gone || !slice.Counts.fit(q)):
 			return counted{}
 		}
 		c.responded = true

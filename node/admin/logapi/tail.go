@@ -110,7 +110,10 @@ func (g *Group) follow(
 	}
 	conditions := c.R.URL.Query()
 	conditions.Del("after")
-	query := Query{Log: name, Conditions: conditions, Matches: q.Where}
+	query, err := newQuery(name, conditions, q)
+	if err != nil {
+		return err
+	}
 	if q.Limit > 0 {
 		page, err := SearchNodes(ctx, g.Nodes(), query, q.Limit, "")
 		if err != nil {

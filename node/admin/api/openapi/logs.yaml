@@ -18,6 +18,7 @@ paths:
         - &id {name: request_id, in: query, description: Only lines of this request., schema: {type: string}}
         - &tenant {name: tenant, in: query, description: Only lines of this tenant., schema: {type: string}}
         - &route {name: route, in: query, description: Name of the route., schema: {type: string}}
+        - &operation {name: operation, in: query, description: "Only requests for this endpoint, as the access log names it, such as GET /items/{id}.", schema: {type: string}}
         - &status {name: status, in: query, description: "503, 5xx or >=400.", schema: {type: string}}
         - &slower {name: slower_than, in: query, description: "Only requests that took longer, such as 500ms.", schema: {type: string}}
         - &grep {name: grep, in: query, description: A text or a regular expression (RE2) that the line must contain., schema: {type: string}}
@@ -67,7 +68,7 @@ paths:
         time to within about a second.
       x-role: viewer
       tags: [logs]
-      parameters: [*log, *scope, *since, *until, *id, *tenant, *route, *status, *slower, *grep, *address, *country, *asn, *path, *agent, *subject, *key, *rule, *kind, *checks, *audit, *limit, *after]
+      parameters: [*log, *scope, *since, *until, *id, *tenant, *route, *operation, *status, *slower, *grep, *address, *country, *asn, *path, *agent, *subject, *key, *rule, *kind, *checks, *audit, *limit, *after]
       responses:
         "200":
           description: The lines, the oldest first.

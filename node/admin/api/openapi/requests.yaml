@@ -7,16 +7,18 @@ paths:
       description: |
         Reads the access logs of all nodes, the newest lines first, for some seconds; complete says whether the time was enough. A node that
         does not write the log to a file counts the requests in its memory: all rejected ones, and some of the good ones. The filters are those of the logs.
+        A node of version 0.8.0 or earlier cannot count by operation, and is then listed in missing.
       x-role: viewer
       tags: [requests]
       parameters:
         - {name: since, in: query, description: "A time (RFC 3339), or how long ago: 1h, 7d. Default: 15m.", schema: {type: string}}
         - {name: until, in: query, description: "The same. Default: now", schema: {type: string}}
-        - {name: by, in: query, description: "Dimensions, separated by commas: address, network, country, asn, path, agent, tenant, route, subject, key, rule, node, limit. limit is what responded with 429: quota, burst or concurrent, and the limit, as in burst route:export or quota key:ID; or service and the route; or ban.", schema: {type: string}}
+        - {name: by, in: query, description: "Dimensions, separated by commas: address, network, country, asn, path, agent, tenant, route, operation, subject, key, rule, node, limit. limit is what responded with 429: quota, burst or concurrent, and the limit, as in burst route:export or quota key:ID; or service and the route; or ban.", schema: {type: string}}
         - {name: top, in: query, description: "Values of each dimension, 8 by default.", schema: {type: integer, minimum: 1, maximum: 100}}
         - {name: order, in: query, description: "What the values are sorted by: refused (the default), suspect, hostile, requests, or one of the outcomes.", schema: {type: string}}
         - {name: tenant, in: query, description: Only requests of this tenant., schema: {type: string}}
         - {name: route, in: query, description: Name of the route., schema: {type: string}}
+        - {name: operation, in: query, description: "Only requests for this endpoint, as the access log names it, such as GET /items/{id}.", schema: {type: string}}
         - {name: status, in: query, description: "503, 5xx or >=400.", schema: {type: string}}
         - {name: slower_than, in: query, description: "Only requests that took longer, such as 500ms.", schema: {type: string}}
         - {name: grep, in: query, description: A text or a regular expression (RE2) that the line must contain., schema: {type: string}}
