@@ -86,6 +86,9 @@ func (g *Gateway) finish(req *request) {
 	if rec.KeyID == "" { // only for the log, by which its tenant can look the request up
 		rec.KeyID = who.ExpiredKeyID()
 	}
+	if rec.KeyID == "" {
+		rec.RejectedKeyID = who.RejectedKeyID()
+	}
 	if rec.Origin != response.FromEndpoint { // a proxy sends health checks for no client
 		req.listener.mismatches.Observe(&req.head, rec.ProxyMismatch, req.handler.address, g.deps.Log)
 	}

@@ -103,6 +103,9 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 	if r.Outcome != "" {
 		longest -= 2 * maxWord
 	}
+	if r.RejectedKeyID != "" || r.LimitSize != 0 {
+		longest -= 3 * maxWord
+	}
 	if r.Unit != "" {
 		longest -= maxAmount
 	}
@@ -135,9 +138,13 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 	}
 	b = appendOptional(b, `,"auth":"`, r.Auth, maxWord)
 	b = appendOptional(b, `,"key_id":"`, r.KeyID, maxWord)
+	b = appendOptional(b, `,"rejected_key_id":"`, r.RejectedKeyID, maxWord)
 	if r.Limit != "" {
 		b = appendString(b, `,"limit":"`, r.Limit, maxName)
 		b = appendOptional(b, `,"limit_key":"`, r.LimitKey, maxWord)
+		if r.LimitSize != 0 {
+			b = decimal.Append(append(b, `,"limit_size":`...), r.LimitSize, r.Decimals)
+		}
 		b = decimal.Append(append(b, `,"remaining":`...), r.Remaining, r.Decimals)
 		if r.Cost != 0 {
 			b = strconv.AppendInt(append(b, `,"cost":`...), r.Cost, 10)

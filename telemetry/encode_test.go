@@ -50,6 +50,8 @@ func fullRecord() *Record {
 		Subject:       "auth0|5f7c8ec7c33c6c004bbafe82",
 		Auth:          AuthJWT,
 		KeyID:         "slc_live_ab12",
+		RejectedKeyID: "ef56",
+		LimitSize:     1005,
 		LimitKey:      "cd34",
 		Limit:         "tenant-hour",
 		LimitResult:   LimitAdmit,
@@ -82,7 +84,8 @@ func TestLineHasEveryFieldInOrder(t *testing.T) {
 		`"upstream":"items:8000","upstream_address":"127.0.0.1:8000","attempts":1,"status":200,"origin":"upstream","outcome":"failed","duration_ms":18.617,` +
 		`"upstream_ms":18.400,"overhead_ms":0.217,"bytes_in":0,"bytes_out":1024,"tenant":"acme",` +
 		`"tenant_source":"claim","tier":"standard","subject":"auth0|5f7c8ec7c33c6c004bbafe82","auth":"jwt",` +
-		`"key_id":"slc_live_ab12","limit":"tenant-hour","limit_key":"cd34","remaining":41.7,"cost":2,"limit_result":"admit","zone":"green",` +
+		`"key_id":"slc_live_ab12","rejected_key_id":"ef56","limit":"tenant-hour","limit_key":"cd34","limit_size":100.5,` +
+		`"remaining":41.7,"cost":2,"limit_result":"admit","zone":"green",` +
 		`"amount":0.00021,"unit":"USD","held":0.5,"estimated":true,` +
 		`"waf":{"action":"detect","score":5,"limit":"depth","rules":[942100,942190],"part":"ARGS:q","match":"9' aa 9=9"},` +
 		`"waf_response":{"action":"block","score":4,"rules":[770900],"part":"RESPONSE_BODY","match":"aaa:"},` +

@@ -49,13 +49,18 @@ type Record struct {
 	Auth         string // optional: an Auth constant
 	KeyID        string // optional: the public part of an API key
 
-	Limit       string // optional: id of the limit that decided; when empty, the next five are left out, too
+	// RejectedKeyID is the id in an API key that was not accepted. Anybody can send any id, so it is only for
+	// operators to read: nothing may be counted, banned or shown to a tenant by it.
+	RejectedKeyID string
+
+	Limit       string // optional: id of the limit that decided; when empty, the next six are left out, too
 	LimitKey    string // optional: the API key that made that of the request, if the limit is its limit
 	LimitResult string // see LimitAdmit
 	Zone        string // see ZoneGreen
+	LimitSize   int64  // optional: the size of that limit, if it has rejected the request because it was used up
 	Remaining   int64  // what is left of that limit
 	Cost        int64  // what the request takes from its quotas; optional
-	Decimals    uint8  // Remaining is in so many decimal places of the limit's unit
+	Decimals    uint8  // LimitSize and Remaining are in so many decimal places of the limit's unit
 	EndedBy     string // who ended a stream, see [EndedByClient]; optional
 
 	Amount    float64 // what the response has cost, in Unit

@@ -259,6 +259,15 @@ func (x *Identification) ExpiredKeyID() string {
 	return ""
 }
 
+// RejectedKeyID returns the unverified id in an API key that was not accepted. It is "" unless the key has sluice's
+// format and checksum, because any part of another text may be secret.
+func (x *Identification) RejectedKeyID() string {
+	if x.failure == nil || x.onOpenRoute {
+		return ""
+	}
+	return auth.ParseKey(x.rules.keyPrefix, x.Credential.Text)
+}
+
 // Makers returns who stands behind the caller's API key. It is zero for any other credential.
 func (x *Identification) Makers() auth.Makers {
 	if x.Key == nil {

@@ -40,6 +40,9 @@ func (r *Receipt) Conclude() *reject.Rejection {
 	if d.admitted {
 		return nil
 	}
+	if q := &d.tightest.quota; !q.BurstRefused && !q.Unanswered {
+		req.record.LimitSize = d.limit
+	}
 	return r.reject()
 }
 

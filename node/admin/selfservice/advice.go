@@ -205,8 +205,9 @@ func adviceForLimit(line *loggedRequest, decided *trace.Limit, today limitToday,
 		return advice{"Too fast", limit + " does not allow requests at this speed.", "Spread your requests over time."}
 	}
 	state := " was used up."
+	hadQuota := name == line.Limit && line.LimitSize > 0 // the limit may have become prepaid since
 	switch {
-	case today.prepaid:
+	case today.prepaid && !hadQuota:
 		state = " is prepaid, and you had too few credits."
 	case decided != nil && name == line.Limit:
 		unit := cmp.Or(decided.Unit, requestsUnit)

@@ -48,6 +48,7 @@ func TestAdviceFollowsTheKindAndThePresentState(t *testing.T) {
 		{rejected, []usageapi.Usage{spent, credits}, "has room now", time.Time{}},
 		{rejected, []usageapi.Usage{spent, {Policy: "other", Remaining: 9}}, "Wait as long", renews},
 		{rejected, []usageapi.Usage{{Policy: "monthly", Reset: renews}}, "Buy credits", time.Time{}},
+		{with(func(l *loggedRequest) { l.LimitSize = 10 }), []usageapi.Usage{{Policy: "monthly"}}, "was used up", time.Time{}},
 		{with(func(l *loggedRequest) { l.Cost = 5 }), []usageapi.Usage{spent, credits}, "Wait as long", renews},
 		{with(func(l *loggedRequest) { l.Limit = "monthly-overage" }), []usageapi.Usage{spent}, "“monthly” was used up", renews},
 		{with(func(l *loggedRequest) { l.Cause = telemetry.BurstRefused }), []usageapi.Usage{spent}, "at this speed", time.Time{}},

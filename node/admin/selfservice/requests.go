@@ -43,6 +43,8 @@ type loggedRequest struct {
 	Maker   string `json:"limit_key"`
 	Cost    int64  `json:"cost"`
 	Cause   string `json:"error"` // never shown
+
+	LimitSize float64 `json:"limit_size"`
 }
 
 func (l *loggedRequest) byBurst() bool { return l.Cause == telemetry.BurstRefused }
