@@ -24,7 +24,7 @@ func newAudit() *cobra.Command {
 	f.String("kind", "", "only changes of this kind: tenant, account, tier, key, ban, bypass")
 	f.String("id", "", "only changes of the object with this id")
 	f.String("operator", "", "only changes by this operator")
-	f.String("since", "", "start: 24h or 7d ago, or a time such as 2026-12-31T18:00:00Z")
+	f.String("since", "", "start: 24h or 7d ago, today, yesterday, or a time such as 2026-12-31T18:00:00Z")
 	f.String("until", "", "end, in the same format")
 	f.Int("limit", 50, "how many, at most 1000")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -77,12 +77,13 @@ func timeParameter(text string) (string, error) {
 	if text == "" {
 		return "", nil
 	}
-	if at, err := timetext.Parse(text); err == nil {
+	if at, err := timetext.ParsePast(text, time.Now()); err == nil {
 		return at.Format(time.RFC3339Nano), nil
 	}
 	ago, err := conf.ParseDuration(text)
 	if err != nil {
-		return "", fmt.Errorf("%q is neither a time such as 2026-12-31T18:00:00Z nor a duration such as 24h", text)
+		return "", fmt.Errorf("%q is neither a time such as yesterday or 2026-12-31T18:00:00Z nor a duration such as 24h",
+			text)
 	}
 	return time.Now().Add(-ago.Std()).UTC().Format(time.RFC3339), nil
 }

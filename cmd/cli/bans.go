@@ -77,6 +77,7 @@ Bans made by operators stay.`
 	last := cmd.Flags().String("last", "", "how far back, such as 15m or 2h")
 	addOptionalReason(cmd)
 	cmd.Flags().Bool("dry-run", false, "show which bans would end, and end none")
+	cmd.PreRun = announceDryRun
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *last == "" {
 			return Usagef("--last is required, such as --last 15m")
@@ -114,6 +115,9 @@ func (c banCommand) create(a view[banapi.Ban]) *cobra.Command {
 		if body["ban"] == nil && (body["for"] == nil) == (body["until"] == nil) {
 			return Usagef("either --for or --until is required, such as --for 1h or --until 2026-12-31T18:00:00Z")
 		}
+		if isSet(cmd, "dry-run") && isInteractive(cmd.OutOrStdout()) {
+			a.table = c.printPlanned
+		}
 		var err error
 		if len(args) == 1 {
 			err = a.show(cmd, http.MethodPost, "/api/v1/"+c.collection, body.with("target", args[0]))
@@ -126,6 +130,18 @@ func (c banCommand) create(a view[banapi.Ban]) *cobra.Command {
 		return err
 	}
 	return cmd
+}
+
+// printPlanned prints the entries of a dry run as sentences, so that nobody takes them for entries in force.
+func (c banCommand) printPlanned(w io.Writer, entries []banapi.Ban) {
+	for _, b := range entries {
+		lasts := time.Until(b.Until).Round(time.Second)
+		if c.bans {
+			fmt.Fprintf(w, "Would ban %s for %s, with the action %s.\n", b.Target, lasts, b.Action)
+		} else {
+			fmt.Fprintf(w, "Would exempt %s from bans for %s.\n", b.Target, lasts)
+		}
+	}
 }
 
 // createAll creates an entry for each target. When one of them is not valid, it creates none.

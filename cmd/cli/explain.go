@@ -70,7 +70,7 @@ func printExplained(w io.Writer, x *firewallapi.Explained, nameOf func(tenant st
 	if x.Because != "" {
 		fmt.Fprintf(w, "service\t%s\n", x.Because)
 	}
-	fieldsRow("identity", "auth", "tenant", "tenant_source", "tier", "subject", "key_id")
+	fieldsRow("identity", "auth", "tenant", "tenant_source", "tier", "subject", "key_id", "rejected_key_id")
 	if id, ok := line["tenant"].(string); ok {
 		printField(w, "name", plainName(nameOf(id)))
 	}
@@ -104,7 +104,7 @@ func printExplained(w io.Writer, x *firewallapi.Explained, nameOf func(tenant st
 		}
 		fmt.Fprintln(w)
 	}
-	fieldsRow("decided by", "limit", "limit_key", "limit_result", "zone", "remaining", "cost")
+	fieldsRow("decided by", "limit", "limit_key", "limit_result", "zone", "limit_size", "remaining", "cost")
 	fieldsRow("cost", "amount", "unit", "held", "estimated")
 	found := func(name, key string, f *trace.Firewall) {
 		if f == nil {
@@ -116,7 +116,7 @@ func printExplained(w io.Writer, x *firewallapi.Explained, nameOf func(tenant st
 			if r.Text != "" {
 				r.Match = strconv.Quote(r.Text) // a client wrote it
 			}
-			fmt.Fprintf(w, "\trule %d %s %s\n", r.Rule, r.Part, r.Match)
+			fmt.Fprintf(w, "\trule %d %s %s\n", r.Rule, clientText(r.Part), r.Match)
 		}
 	}
 	found("firewall", "waf", x.Firewall)

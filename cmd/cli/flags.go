@@ -100,6 +100,14 @@ func addOptionalReason(cmd *cobra.Command) {
 // addDryRun adds the flag --dry-run, which [api.send] passes on.
 func addDryRun(cmd *cobra.Command) {
 	cmd.Flags().Bool("dry-run", false, "show what would be written, and write nothing")
+	cmd.PreRun = announceDryRun
+}
+
+// announceDryRun precedes the table of a dry run, which would otherwise look like that of a real change.
+func announceDryRun(cmd *cobra.Command, _ []string) {
+	if isSet(cmd, "dry-run") && cmd.Flag("output").Value.String() == "table" {
+		fmt.Fprintln(cmd.ErrOrStderr(), "Dry run: nothing is changed.")
+	}
 }
 
 // addCreate adds the flags --create and --by-name, which [api.send] passes on, and returns cmd.

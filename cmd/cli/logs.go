@@ -12,15 +12,18 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"sluice/internal/timetext"
 	"sluice/node/admin/logapi"
+	"sluice/tenant/auth"
 )
 
 // logConditions are flags of sluice logs, with the same names as the parameters of the admin API.
 var logConditions = map[string]string{
-	"since":       "since a time (RFC 3339), or since so long ago, such as 1h or 7d",
+	"since":       "since a time (RFC 3339), today, yesterday, or since so long ago, such as 1h or 7d",
 	"until":       "before a time, in the same format",
 	"tenant":      "of this tenant",
 	"route":       "of the route with this name",
@@ -45,6 +48,7 @@ The table of the security log leaves out operators' changes, unless --kind audit
 --request-id selects them.`,
 		Example: `  sluice logs -f --status 5xx
   sluice logs --tenant acme --since 1h --slower-than 500ms
+  sluice logs --tenant acme --since yesterday --until today --status 429
   sluice logs --operation 'GET /items/{id}' --status 5xx
   sluice logs security --kind waf
   sluice logs security --since 1d --grep sql -o json | jq .rule
@@ -79,6 +83,8 @@ The table of the security log leaves out operators' changes, unless --kind audit
 		for name, value := range given(cmd, slices.Collect(maps.Keys(logConditions))...) {
 			q.Set(name, value.(string))
 		}
+		resolveDays(q, time.Now())
+		grepKeyByID(q)
 		if *limit > 0 || !*follow {
 			q.Set("limit", strconv.Itoa(*limit))
 		}
@@ -95,6 +101,23 @@ The table of the security log leaves out operators' changes, unless --kind audit
 		return call.print(cmd, q)
 	}
 	return cmd
+}
+
+// resolveDays replaces today and yesterday by times. They are days of the operator's zone, as the table's times are.
+func resolveDays(q url.Values, now time.Time) {
+	for _, name := range []string{"since", "until"} {
+		if at, err := timetext.ParsePast(q.Get(name), now); err == nil {
+			q.Set(name, at.Format(time.RFC3339Nano))
+		}
+	}
+}
+
+// grepKeyByID cuts a whole API key in --grep to its id. The logs have only that, and a secret must not be in a URL.
+func grepKeyByID(q url.Values) {
+	prefix, _, _ := strings.Cut(q.Get("grep"), "_live_")
+	if id := auth.ParseKey(prefix, q.Get("grep")); id != "" {
+		q.Set("grep", id)
+	}
 }
 
 // checkConditions rejects an --operation or a --kind that no line of the log can have.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+	"unicode"
 
 	"sluice/internal/must"
 )
@@ -69,8 +70,31 @@ var logColumns = map[string][]logColumn{
 	},
 }
 
+// terminalColumns has, for each log, the columns that a terminal shows after that of a field. A pipe does not get them,
+// because scripts count columns.
+var terminalColumns = map[string]map[string][]logColumn{
+	"access": {
+		"duration_ms": {{"CLIENT", "client_ip", 16}},
+		"key_id":      {{"REJECTED KEY", "rejected_key_id", 0}},
+		"refused_by":  {{"LIMIT SIZE", "limit_size", 0}},
+	},
+	"security": {
+		"route": {{"PATH", "path", 30}, {"RULE", "rule", 14}, {"FIELD", "matched_field", 20}, {"TARGET", "ban_target", 0}},
+	},
+}
+
+func columnsOf(log string, onTerminal bool) (columns []logColumn) {
+	for _, c := range logColumns[log] {
+		columns = append(columns, c)
+		if onTerminal {
+			columns = append(columns, terminalColumns[log][c.field]...)
+		}
+	}
+	return columns
+}
+
 func newLogTable(w io.Writer, log string, raw, aligned bool) *logTable {
-	p := &logTable{w: w, columns: logColumns[log], raw: raw}
+	p := &logTable{w: w, columns: columnsOf(log, isInteractive(w)), raw: raw}
 	if !aligned {
 		p.hideEmptyColumns(nil)
 	}
@@ -145,6 +169,23 @@ func (l *logTable) end() error {
 	return l.t.Flush()
 }
 
+// meaningOfTarget has, for each kind of line in the security log, the column that shows its field "target".
+var meaningOfTarget = map[string]string{
+	"waf": "matched_field", "waf_response": "matched_field", "validation": "matched_field",
+	"ban": "ban_target", "ban_made": "ban_target", "ban_over": "ban_target", "detector": "ban_target",
+}
+
+// clientText makes a text that a client may have written harmless in a cell. [printable] is not enough: tabwriter
+// turns a form feed into a new row before that sees it, and a bidirectional control reverses the rest of the row.
+func clientText(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.In(r, unicode.Cc, unicode.Bidi_Control, unicode.Zl, unicode.Zp) {
+			return unicode.ReplacementChar
+		}
+		return r
+	}, oneCell(text))
+}
+
 // text returns the text of a column for a line.
 func (c logColumn) text(fields map[string]any) string {
 	word := func(name string) string {
@@ -152,11 +193,11 @@ func (c logColumn) text(fields map[string]any) string {
 		case nil:
 			return ""
 		case string:
-			return oneCell(v)
+			return clientText(v)
 		case float64:
 			return strconv.FormatFloat(v, 'f', -1, 64)
 		default:
-			return string(must.JSON(v))
+			return clientText(string(must.JSON(v)))
 		}
 	}
 	switch c.field {
@@ -173,6 +214,10 @@ func (c logColumn) text(fields map[string]any) string {
 	case "reason":
 		if word("kind") == "audit" {
 			return strings.Trim(word("target")+" by "+word("by")+": "+word("reason"), ": ")
+		}
+	case "matched_field", "ban_target":
+		if meaningOfTarget[word("kind")] == c.field {
+			return orDash(word("target"))
 		}
 	case "request":
 		return word("method") + " " + word("path")

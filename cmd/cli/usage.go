@@ -37,7 +37,7 @@ standard error; in JSON and YAML it is under notes.`
 		"key":       "only the API key with this id",
 		"route":     "only the route with this name",
 		"endpoint":  "only this endpoint, such as 'GET /items/{id}'",
-		"from":      "the start, such as 2026-11-01 or 2026-11-01T13:00; default: that of the month",
+		"from":      "the start, such as yesterday, 2026-11-01 or 2026-11-01T13:00; default: that of the month",
 		"to":        "the end, which is not included; default: now",
 		"month":     "a whole month, such as 2026-11, in place of --from and --to",
 		"period":    "with --tenant: its current or last billing period, in place of --month",

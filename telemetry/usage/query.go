@@ -109,7 +109,8 @@ func parseBy(text string) ([]string, error) {
 // parseRange returns the range that a query names.
 func parseRange(given url.Values, zone *time.Location, now time.Time) (from, to int64, err error) {
 	month := given.Get("month")
-	first, last := given.Get("from"), given.Get("to")
+	first, _ := timetext.WithDate(given.Get("from"), now.In(zone))
+	last, _ := timetext.WithDate(given.Get("to"), now.In(zone))
 	switch {
 	case month != "" && first+last != "":
 		return 0, 0, &ParameterError{"month", "stands for from and to: leave them out, or month"}

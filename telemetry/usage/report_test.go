@@ -47,6 +47,7 @@ func TestRangesFollowTheCalendar(t *testing.T) {
 		"to=2026-12-01": "2026-11-01T00:00:00Z 720h0m0s",
 		"from=2026-11-01T13:20&to=2026-11-01T14:00:01Z":               "2026-11-01T13:00:00Z 1h0m0s",
 		"from=2026-11-01&to=2026-11-02&time_zone=Asia/Kathmandu":      "2026-10-31T18:15:00Z 24h0m0s",
+		"from=yesterday&to=today&time_zone=Asia/Kathmandu":            "2026-12-24T18:15:00Z 24h0m0s",
 		"from=2026-03-29&to=2026-03-30&time_zone=Europe/Berlin":       "2026-03-28T23:00:00Z 23h0m0s",
 		"from=2026-10-25&to=2026-10-26&time_zone=Europe/Berlin":       "2026-10-24T22:00:00Z 25h0m0s",
 		"from=2026-09-06&to=2026-09-07&time_zone=America/Santiago":    "2026-09-06T04:00:00Z 23h0m0s", // no midnight
@@ -82,7 +83,7 @@ func TestEachHourLiesInOneDay(t *testing.T) {
 
 func TestWrongParametersAreNamed(t *testing.T) {
 	for query, want := range map[string]string{
-		"from=yesterday": "from", "from=2026-02-30": "from", "from=2027-01-01": "from", "to=9999-12-31": "to",
+		"from=recently": "from", "from=2026-02-30": "from", "from=2027-01-01": "from", "to=9999-12-31": "to",
 		"from=2026-11-01&to=2026-11-01": "to", "by=route,colour": "by", "time_zone=CEST": "time_zone",
 		"time_zone=Local": "time_zone", "month=2026-13": "month", "month=2026-11&to=2026-12-01": "month",
 	} {

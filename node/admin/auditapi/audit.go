@@ -45,7 +45,7 @@ func (g *Group) listAudit(c *api.Call) error {
 	var faults api.Faults
 	for name, at := range map[string]*time.Time{"since": &f.Since, "until": &f.Until} {
 		if text := c.Query(name); text != "" {
-			*at, err = timetext.Parse(text)
+			*at, err = timetext.ParsePast(text, time.Now().UTC())
 			if err != nil {
 				faults.Parameter(name, err.Error())
 			}

@@ -151,7 +151,7 @@ func (g *Group) liveReport(c *api.Call) (Window, error) {
 	}
 	var skip time.Duration
 	if text := c.Query("until"); text != "" {
-		until, err := timetext.Parse(text)
+		until, err := timetext.ParsePast(text, time.Now().UTC())
 		if err != nil {
 			return Window{}, api.BadParameter("until", err.Error())
 		}

@@ -38,6 +38,12 @@ type Query struct {
 
 // newQuery returns the query for the lines of all nodes. q is the parsed form of the conditions.
 func newQuery(log string, conditions url.Values, q segment.Query) (query Query, err error) {
+	conditions = maps.Clone(conditions)
+	for name, at := range map[string]time.Time{"since": q.Since, "until": q.Until} {
+		if !at.IsZero() { // a relative time must mean the same for all parts of the response
+			conditions.Set(name, at.UTC().Format(time.RFC3339Nano))
+		}
+	}
 	query = Query{Log: log, Conditions: conditions}
 	if q.Where != nil || len(q.Texts) > 0 {
 		query.Matches, err = q.Matcher(InLog)

@@ -68,9 +68,9 @@ func ParseQuery(v url.Values, now time.Time, geoIP GeoIP) (segment.Query, api.Fa
 		}
 		if ago, err := conf.ParseDuration(text); err == nil {
 			*t.at = now.Add(-ago.Std())
-		} else if *t.at, err = timetext.Parse(text); err != nil {
+		} else if *t.at, err = timetext.ParsePast(text, now.UTC()); err != nil {
 			faults.Parameter(t.name,
-				"is neither a time, such as 2026-11-25T20:15:00Z, nor how long ago, such as 1h or 7d")
+				"is neither a time, such as 2026-11-25T20:15:00Z or yesterday, nor how long ago, such as 1h or 7d")
 		}
 	}
 	if text := v.Get("slower_than"); text != "" {
@@ -168,11 +168,6 @@ func (g *Group) searchLogs(ctx context.Context, c *api.Call) error {
 	name, q, err := g.logQuery(c, conditions)
 	if err != nil {
 		return err
-	}
-	for name, at := range map[string]time.Time{"since": q.Since, "until": q.Until} {
-		if !at.IsZero() { // a relative time must mean the same for all parts of the response
-			conditions.Set(name, at.UTC().Format(time.RFC3339Nano))
-		}
 	}
 	query, err := newQuery(name, conditions, q)
 	if err != nil {

@@ -19,7 +19,7 @@ listeners: [{address: "{{.Listen}}"}]
 admin: {address: "{{.Admin}}", token: operator-0123456789abcdef}
 logs: {access: {file: "{{.Dir}}/access.log"}}
 {{if .Peers}}cluster: {bind: "{{.Gossip}}", join: [{{.Peers}}], secret: "{{.Secret}}"}{{end}}
-auth: {issuers: [{issuer: "{{.Issuer}}", audience: "https://api.example"}]}
+auth: {api_keys: {}, issuers: [{issuer: "{{.Issuer}}", audience: "https://api.example"}]}
 tiers: {standard: {requests: 1000, per: 1h}}
 waf: {mode: block}
 services: {app: {upstreams: ["{{.Upstream}}"]}}

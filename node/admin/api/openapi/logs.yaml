@@ -13,7 +13,7 @@ paths:
       parameters:
         - &scope {name: scope, in: query, description: "The whole cluster, or only this node.", schema: {enum: [cluster, node], default: node}}
         - &log {name: log, in: path, required: true, schema: {enum: [access, security, payload]}}
-        - &since {name: since, in: query, description: "A time (RFC 3339), or how long ago: 1h, 7d.", schema: {type: string}}
+        - &since {name: since, in: query, description: "A time (RFC 3339), today or yesterday (UTC), or how long ago: 1h, 7d.", schema: {type: string}}
         - &until {name: until, in: query, description: The same. Lines of this time and later are left out., schema: {type: string}}
         - &id {name: request_id, in: query, description: Only lines of this request., schema: {type: string}}
         - &tenant {name: tenant, in: query, description: Only lines of this tenant., schema: {type: string}}

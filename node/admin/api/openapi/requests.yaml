@@ -11,7 +11,7 @@ paths:
       x-role: viewer
       tags: [requests]
       parameters:
-        - {name: since, in: query, description: "A time (RFC 3339), or how long ago: 1h, 7d. Default: 15m.", schema: {type: string}}
+        - {name: since, in: query, description: "A time (RFC 3339), today or yesterday (UTC), or how long ago: 1h, 7d. Default: 15m.", schema: {type: string}}
         - {name: until, in: query, description: "The same. Default: now", schema: {type: string}}
         - {name: by, in: query, description: "Dimensions, separated by commas: address, network, country, asn, path, agent, tenant, route, operation, subject, key, rule, node, limit. limit is what responded with 429: quota, burst or concurrent, and the limit, as in burst route:export or quota key:ID; or service and the route; or ban.", schema: {type: string}}
         - {name: top, in: query, description: "Values of each dimension, 8 by default.", schema: {type: integer, minimum: 1, maximum: 100}}
