@@ -103,9 +103,6 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 	if r.Outcome != "" {
 		longest -= 2 * maxWord
 	}
-	if r.RejectedKeyID != "" || r.LimitSize != 0 {
-		longest -= 3 * maxWord
-	}
 	if r.Unit != "" {
 		longest -= maxAmount
 	}
@@ -166,7 +163,11 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 	}
 	b = appendOptional(b, `,"ended":"`, r.EndedBy, maxWord)
 	if r.Error != "" {
-		b = append(e.appendCached(append(b, `,"error":"`...), r.Error, textField{limit: maxError}), '"')
+		field := textField{limit: maxError}
+		if r.RejectedKeyID != "" || r.LimitSize != 0 { // these rejections have short errors, which leaves them room
+			field.limit -= 3 * maxWord
+		}
+		b = append(e.appendCached(append(b, `,"error":"`...), r.Error, field), '"')
 	}
 	return append(b, e.tail...)
 }
