@@ -40,7 +40,7 @@ auth: {api_keys: {}, issuers: [{issuer: "{{.Issuer}}", audience: ` + issuers.Aud
 tiers: {standard: {requests: 100000, per: 1h}, tiny: {requests: 20, per: 5s}}
 limits: {default_tier: standard, anonymous: {requests: 100000, per: 1h}}
 services:
-  app: {upstreams: ["{{.Upstream}}"], capacity: {per_tenant: 30}}
+  app: {upstreams: ["{{.Upstream}}"], capacity: {per_tenant: 30}, openapi: auto}
   frail: {capacity: 40, upstreams: ["{{.Upstream}}", "http://127.0.0.1:9"], retry: {attempts: 2, budget: 100%, on: [connect, 503]}, health: {path: /works, interval: 500ms, timeout: 200ms}, eject: {errors: 3, for: 1s}}
 routes:
   - {name: works, path: /works, service: app}
@@ -57,6 +57,10 @@ alerts:
   webhooks: [{name: ops, url: "{{.Upstream}}/works"}]
   rules: {certificate: "< 30d severity ticket"}
 `
+
+// dashboardsDocument is the OpenAPI document of the service app. The service frail has none.
+const dashboardsDocument = `{"openapi": "3.1.0", "info": {"title": "app", "version": "1"},
+	"paths": {"/works": {"get": {}, "post": {}}, "/fails": {"get": {}}, "/few": {"get": {}}}}`
 
 // monitored is two nodes of a cluster with every optional dependency, and a single node whose database is down.
 // Clients send all kinds of traffic through them, and a Prometheus scrapes them.
@@ -95,6 +99,8 @@ func startMonitored(t *testing.T) *monitored {
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		io.Copy(io.Discard, r.Body)
 		switch r.URL.Path {
+		case "/openapi.json":
+			io.WriteString(w, dashboardsDocument)
 		case "/fails":
 			w.WriteHeader(http.StatusInternalServerError)
 		case "/frail":
@@ -134,6 +140,11 @@ func startMonitored(t *testing.T) *monitored {
 	acme, small := bearer("acme"), bearer("small")
 	w.acme, w.small = acme, small
 	for _, g := range w.nodes {
+		admin := testkit.NewClient(t, g.AdminURL)
+		testkit.Await(t, "the node has the OpenAPI document", func() bool {
+			metrics := admin.Get("/metrics", testkit.Bearer("operator-0123456789abcdef")).Body
+			return strings.Contains(string(metrics), `sluice_openapi_operations{service="app"} 4`)
+		})
 		w.send(g, []clientRequest{
 			{"GET", "/works", acme, ""}, {"POST", "/works", acme, `{"note": "hello"}`}, {"GET", "/works", small, ""}, {"GET", "/works", "Bearer wrong.wrong.wrong", ""},
 			{"GET", "/fails", acme, ""}, {"GET", "/frail", "", ""}, {"GET", "/few", "", ""}, {"GET", "/nowhere", "", ""},
@@ -250,6 +261,11 @@ func (m *monitored) compareWithClients() {
 	}
 	instance := strings.TrimPrefix(m.nodes[0].AdminURL, "http://")
 	inCluster := func(a responseKey) bool { return a.node == m.nodes[0].AdminURL || a.node == m.nodes[1].AdminURL }
+	ofEndpoint := func(panel, operation string) string {
+		const form = `%s and on (operation) sluice_operation_seconds_total{operation=%q}`
+		return fmt.Sprintf(form, panelQuery(m.t, "overview", panel, ""), operation)
+	}
+	withoutEndpoints := panelQuery(m.t, "overview", `Services without endpoints: add "openapi: auto" to the service`, "")
 	for expression, want := range map[string]float64{
 		`sum(sluice_requests_total)`:                                            m.counted(func(responseKey) bool { return true }),
 		`sum(sluice_requests_total{route="fails", class="5xx"})`:                m.counted(func(a responseKey) bool { return a.path == "/fails" }),
@@ -263,6 +279,11 @@ func (m *monitored) compareWithClients() {
 		panelQuery(m.t, "tenants", "429 by tenant", "small"):           m.counted(func(a responseKey) bool { return a.caller == m.small && a.status == 429 }),
 		panelQuery(m.t, "tenants", "Busiest routes by tenant", "acme"): m.counted(func(a responseKey) bool { return a.caller == m.acme }),
 		panelQuery(m.t, "tenants", "5xx by tenant and route", "acme"):  m.counted(func(a responseKey) bool { return a.caller == m.acme && a.status >= 500 }),
+
+		ofEndpoint("Busiest endpoints", "GET /fails"): m.counted(func(a responseKey) bool { return a.path == "/fails" }),
+		ofEndpoint("5xx by endpoint", "GET /fails"): m.counted(func(a responseKey) bool { return a.path == "/fails" && a.status >= 500 }) /
+			m.counted(func(a responseKey) bool { return a.path == "/fails" }),
+		withoutEndpoints: m.counted(func(a responseKey) bool { return a.path == "/frail" }),
 	} {
 		testkit.Eventually(m.t, testkit.Timeout, func() error {
 			if got, err := m.value(expression); err != nil || got != want {
