@@ -171,6 +171,10 @@ var suites = []suite{{
 		{dir: "test/external/sqlmap"},
 	},
 }, {
+	name: "collector", needs: []string{"tested"},
+	about: "The OpenTelemetry Collector's OTLP receiver gets all logs and spans, despite an outage.",
+	steps: []step{{dir: "test/external/collector"}},
+}, {
 	name: "apps", needs: []string{prebuilt, "env-gitea", "env-mlflow", "env-prefect"},
 	about: "Gitea, MLflow and Prefect work behind the file of sluice init, and behind the production example.",
 	steps: []step{{dir: "test/external/apps"}},
