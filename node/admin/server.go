@@ -123,7 +123,7 @@ func (s *Server) serve(pattern string, needed api.Role, h api.Handler) http.Hand
 			c.RequestID = telemetry.NewRequestID(now)
 		}
 		w.Header().Set("X-Request-Id", c.RequestID)
-		if api.Mutates(r.Method) {
+		if c.Mutates() {
 			c.Entry.Reason = c.Query("reason")
 		}
 		err := s.admit(c, needed)
@@ -133,9 +133,9 @@ func (s *Server) serve(pattern string, needed api.Role, h api.Handler) http.Hand
 		if err != nil {
 			c.WriteError(err)
 		}
-		if c.By.Role != api.RoleNone && api.Mutates(r.Method) && !c.DryRun {
+		if c.By.Role != api.RoleNone && c.Mutates() && !c.DryRun {
 			c.Record(now)
-		} else if api.Mutates(r.Method) {
+		} else if c.Mutates() {
 			s.auditRefusal(c, now, err)
 		}
 	})
@@ -154,11 +154,11 @@ func (s *Server) admit(c *api.Call, needed api.Role) error {
 	if !strings.HasPrefix(c.R.URL.Path, "/api/") { // profiles: their tools know the parameters
 		return nil
 	}
-	c.DryRun = api.Mutates(c.R.Method) && api.IsTrue(c.Query("dry_run"))
+	c.DryRun = c.Mutates() && api.IsTrue(c.Query("dry_run"))
 	if err := c.CheckQuery(); err != nil {
 		return err
 	}
-	if !api.Mutates(c.R.Method) { // many responses come from the node's memory, which follows the database
+	if !c.Mutates() { // many responses come from the node's memory, which follows the database
 		s.deps.Store.AwaitOwnChanges(c.R.Context())
 	}
 	return s.deps.Tenants.ResolveAddress(c)

@@ -37,6 +37,7 @@ type sessionResponse struct {
 	IdleUntil *time.Time        `json:"idle_until,omitempty"`
 	Until     *time.Time        `json:"until,omitempty"`
 	Login     loginMethods      `json:"login"`
+	KeyPrefix string            `json:"key_prefix,omitempty"`
 }
 
 type operatorResponse struct {
@@ -62,6 +63,9 @@ func (s *Server) sessionInfo(c *api.Call) sessionResponse {
 	}
 	if c.By.Role != api.RoleNone {
 		a.Operator = &operatorResponse{c.By.Name, displayName(c.By), c.By.Role.String(), c.By.Method}
+		if keys := s.deps.Config().Auth.APIKeys; keys != nil {
+			a.KeyPrefix = keys.Prefix
+		}
 	}
 	if c.Session != nil {
 		r := c.Session.Record()

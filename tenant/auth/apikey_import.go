@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"iter"
 	"strings"
 
 	"github.com/twmb/murmur3"
@@ -91,22 +92,42 @@ func urlAlphabet(text string) string {
 // itself is no valid key.
 func wrapDigest(digest []byte) KeyHash { return sha512.Sum512_256(digest) }
 
+// importedHashes yields each hash under which a key with this text may have been imported.
+func importedHashes(text string) iter.Seq[KeyHash] {
+	return func(yield func(KeyHash) bool) {
+		if text == "" || len(text) > MaxImportedKey {
+			return
+		}
+		if !yield(HashKey(text)) {
+			return
+		}
+		var murmur [20]byte
+		high, low := murmur3.StringSum128(text)
+		binary.BigEndian.PutUint64(murmur[0:], high)
+		binary.BigEndian.PutUint64(murmur[8:], low)
+		binary.BigEndian.PutUint32(murmur[16:], murmur3.StringSum32(text))
+		for _, digest := range [...][]byte{murmur[:16], murmur[:8], murmur[16:]} {
+			if !yield(wrapDigest(digest)) {
+				return
+			}
+		}
+	}
+}
+
+// PossibleKeyIDs returns the ids that a key with this text may have, in the order in which a keyring tries them.
+func PossibleKeyIDs(prefix, text string) (ids []string) {
+	if id := ParseKey(prefix, text); id != "" {
+		ids = append(ids, id)
+	}
+	for hash := range importedHashes(text) {
+		ids = append(ids, ImportedID(hash))
+	}
+	return ids
+}
+
 // findImported returns the imported key that has or had this text, and the hash by which it was found; nil: none.
 func (r *Keyring) findImported(text string) (*Key, KeyHash) {
-	if text == "" || len(text) > MaxImportedKey {
-		return nil, KeyHash{}
-	}
-	hash := HashKey(text)
-	if k := r.withHash(hash); k != nil {
-		return k, hash
-	}
-	var murmur [20]byte
-	high, low := murmur3.StringSum128(text)
-	binary.BigEndian.PutUint64(murmur[0:], high)
-	binary.BigEndian.PutUint64(murmur[8:], low)
-	binary.BigEndian.PutUint32(murmur[16:], murmur3.StringSum32(text))
-	for _, digest := range [...][]byte{murmur[:16], murmur[:8], murmur[16:]} {
-		hash = wrapDigest(digest)
+	for hash := range importedHashes(text) {
 		if k := r.withHash(hash); k != nil {
 			return k, hash
 		}

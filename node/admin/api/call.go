@@ -80,6 +80,12 @@ func NoHealthChecks(v url.Values) bool { return !IsTrue(cmp.Or(v.Get("health_che
 // Mutates reports whether a request with this method may change something.
 func Mutates(method string) bool { return method != http.MethodGet && method != http.MethodHead }
 
+// KeySearch is the pattern of a call that only reads. It is a POST to keep a secret out of the URL.
+const KeySearch = "POST /api/v1/keys:search"
+
+// Mutates reports whether the call may change something.
+func (c *Call) Mutates() bool { return Mutates(c.R.Method) && c.Pattern != KeySearch }
+
 // Operation returns the call's operation in the OpenAPI document.
 func (c *Call) Operation() operation { return c.env.Document().byPattern[c.Pattern] }
 

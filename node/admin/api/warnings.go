@@ -52,7 +52,7 @@ const (
 
 // noteNewTenant sets [NoticeHeader] if a successful change named a tenant id that the gateway had not seen before.
 func (c *Call) noteNewTenant(status int) {
-	if c.NewTenant != "" && Mutates(c.R.Method) && status < http.StatusMultipleChoices {
+	if c.NewTenant != "" && c.Mutates() && status < http.StatusMultipleChoices {
 		c.W.Header().Set(NoticeHeader, fmt.Sprintf("No tenant had the id %+q: it is taken as a new one.", c.NewTenant))
 	}
 }

@@ -34,7 +34,7 @@ func (g *Group) withClaim(h func(*api.Call, store.DomainClaim) error, ofDomain a
 		}
 		several := fmt.Sprintf("%d tenants have claimed %s, and none has proven it: %s.", len(claims), claims[0].Name,
 			api.Listed(tenants))
-		if api.Mutates(c.R.Method) {
+		if c.Mutates() {
 			return api.Conflict(several + " Name the tenant.")
 		}
 		first := g.Tracker.ReportClaim(c.R.Context(), claims[0])

@@ -37,6 +37,7 @@ type Group struct {
 // AddRoutes implements [api.Group].
 func (g *Group) AddRoutes(r api.Router) {
 	r.Viewer("GET /api/v1/keys", g.List)
+	r.Viewer(api.KeySearch, api.WithBody(g.search))
 	r.Admin("POST /api/v1/keys", g.createKey)
 	r.Viewer("GET /api/v1/keys/{id}", g.showKey)
 	r.Admin("PATCH /api/v1/keys/{id}", g.patchKey)
@@ -79,9 +80,12 @@ func keyOf(o store.Object) (Key, error) {
 }
 
 // List responds with a page of the keys, with their state and their last use.
-func (g *Group) List(c *api.Call) error {
-	tenant, q := c.Query("tenant"), strings.ToLower(c.Query("q"))
-	query := store.Query{Kind: store.KindKey, Tenant: tenant, Words: api.PlainWords(q)}
+func (g *Group) List(c *api.Call) error { return g.list(c, c.Query("q"), c.Query("q")) }
+
+// list responds with the keys whose id or name contains text. The database gets only hint, which is a part of text.
+func (g *Group) list(c *api.Call, text, hint string) error {
+	tenant, q := c.Query("tenant"), strings.ToLower(text)
+	query := store.Query{Kind: store.KindKey, Tenant: tenant, Words: api.PlainWords(strings.ToLower(hint))}
 	page, err := api.ObjectsOf(c, query, func(o store.Object) (Key, bool, error) {
 		k, err := keyOf(o)
 		return k, (tenant == "" || k.Tenant == tenant) && strings.Contains(strings.ToLower(k.ID+"\n"+k.Name), q), err
@@ -119,7 +123,7 @@ func (g *Group) View(text string) api.Stored[Key] {
 		one := []Key{k}
 		g.addLastUse(c, one)
 		err = g.addStates(c, one)
-		if api.Mutates(c.R.Method) { // the change is committed, and an error would lose the new secret
+		if c.Mutates() { // the change is committed, and an error would lose the new secret
 			err = nil
 		}
 		return one[0], err

@@ -48,7 +48,7 @@ type unresolved struct {
 func (r *Resolver) tenantID(c *api.Call, text string, by selection) (string, *unresolved) {
 	id, unknown := r.selectTenant(c, text, by)
 	isKnownID := unknown == nil && id != "" && id == text && c.NewTenant != id
-	if isKnownID && api.Mutates(c.R.Method) && !api.IsTrue(c.Query("create")) {
+	if isKnownID && c.Mutates() && !api.IsTrue(c.Query("create")) {
 		r.warnOfNamesakes(c, id)
 	}
 	return id, unknown
@@ -92,7 +92,7 @@ func (r *Resolver) selectTenant(c *api.Call, text string, by selection) (string,
 		warning = isAName(text, named)
 	}
 	// A change says that its tenant is new. That alone is not worth a second wait for a database that has failed.
-	saysUnknown := warning != "" || (api.Mutates(c.R.Method) && err == nil)
+	saysUnknown := warning != "" || (c.Mutates() && err == nil)
 	if saysUnknown && r.knownElsewhere(c, text) {
 		return text, nil
 	}
@@ -130,7 +130,7 @@ func (r *Resolver) tenantWithoutID(c *api.Call, text string, by selection) (stri
 	if len(nearest) == 0 {
 		return text, nil // the handler rejects it, or finds nothing
 	}
-	if !api.Mutates(c.R.Method) {
+	if !c.Mutates() {
 		c.Warn(api.ASCIIOnly(noSuchTenant(text, nearest)))
 		return text, nil
 	}

@@ -28,7 +28,7 @@ var (
 
 // selectionOf returns how the call selects its tenant.
 func selectionOf(c *api.Call) selection {
-	onlyReads := !api.Mutates(c.R.Method) || c.Pattern == "POST /api/v1/waf:test"
+	onlyReads := !c.Mutates() || c.Pattern == "POST /api/v1/waf:test"
 	switch {
 	case api.IsTrue(c.Query("by_name")):
 		return byName

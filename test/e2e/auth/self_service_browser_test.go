@@ -88,8 +88,11 @@ func TestSelfServiceInChromiumOnThreeNodes(t *testing.T) {
 
 	// She downloads the month, which has what the invoice has.
 	program.Get("/down", p.user("acme", "bob")).Want(502)
-	page.Go(balancer.URL + "/account/?request=unknown")
+	page.Go(balancer.URL + "/account/")
+	page.Fill("Request ID", "slc_live_7Hk2mPq9XbLs"+strings.Repeat("x", 38)) // a key, by mistake
+	browser.Follow(page, "Look up")
 	page.Sees("You have no request with this id")
+	page.At("/account/?request=7Hk2mPq9XbLs")
 	browser.Follow(page, "Your account")
 	page.Sees("/items/*", "<b>nightly</b> export", "3 per day")
 	browser.Eval[any](page, `void (URL.createObjectURL = (file) => { window.saved = file; return "javascript:"; },

@@ -70,7 +70,8 @@ func changingRoutes() (calls []auditedCall) {
 	must.Do(json.Unmarshal(admin.Document(), &document))
 	for path, operations := range document.Paths {
 		for method, o := range operations {
-			onlyReads := method == "get" || path == "/api/v1/waf:test" || path == "/api/v1/tiers/{name}/preview"
+			onlyReads := method == "get" || path == "/api/v1/waf:test" || path == "/api/v1/tiers/{name}/preview" ||
+				path == "/api/v1/keys:search"
 			if !onlyReads && o["x-role"] != nil {
 				route := strings.ToUpper(method) + " " + strings.TrimPrefix(path, "/api/v1")
 				calls = append(calls, auditedCall{route: route, id: "x", body: "{}"})

@@ -9,11 +9,11 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/limit"}
         - {$ref: "#/components/parameters/after"}
-        - {name: sort, in: query, description: id or updated; - in front reverses the order., schema: {type: string}}
-        - {name: tenant, in: query, description: Only keys of this tenant., schema: {type: string}}
+        - &sort {name: sort, in: query, description: id or updated; - in front reverses the order., schema: {type: string}}
+        - &tenant {name: tenant, in: query, description: Only keys of this tenant., schema: {type: string}}
         - {name: q, in: query, description: Part of the id or of the name., schema: {type: string}}
       responses:
-        "200":
+        "200": &keys
           description: The keys.
           content:
             application/json:
@@ -53,6 +53,30 @@ paths:
       responses:
         "200": {description: The key that a dry run would write., content: {application/json: {schema: {$ref: "#/components/schemas/Key"}}}}
         "201": {description: The key with its text., content: {application/json: {schema: {$ref: "#/components/schemas/Key"}}}}
+  /api/v1/keys:search:
+    post:
+      summary: Find API keys by a text that may be a secret
+      description: It changes nothing, and is not in the audit log. A rotated key is also found by its earlier value.
+      x-role: viewer
+      tags: [keys]
+      parameters:
+        - {$ref: "#/components/parameters/limit"}
+        - {$ref: "#/components/parameters/after"}
+        - *sort
+        - *tenant
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [q]
+              additionalProperties: false
+              properties:
+                q: {type: string, maxLength: 4096, description: "A whole key, also an imported one, or part of an id or of a name."}
+                exact: {type: boolean, description: "true: only a whole key or a whole id matches."}
+      responses:
+        "200": *keys
   /api/v1/keys/{id}:
     get:
       summary: A key, without its text

@@ -132,6 +132,7 @@ components:
             display_name: {type: string}
             role: {enum: [viewer, operator, admin]}
             method: {enum: [token, oidc]}
+        key_prefix: {type: string, description: "The prefix of API keys, by which the admin UI keeps them out of URLs."}
         idle_until: {type: string, format: date-time, description: When the session ends without further activity.}
         until: {type: string, format: date-time, description: When the session ends at the latest.}
         login:

@@ -20,6 +20,9 @@ export const away = createStore<Operator | undefined>(undefined);
 /** Where the operator who has just signed out can end their session at the identity provider. "": nowhere. */
 export const providerLogout = createStore("");
 
+/** The prefix of the gateway's API keys. undefined: it accepts none. */
+export const keyPrefix = createStore<string | undefined>(undefined);
+
 /** Whether the operator has at least this role. */
 export function may(role: Role): boolean {
   const order: Role[] = ["viewer", "operator", "admin"];
@@ -62,6 +65,7 @@ function take(session: Session | undefined): void {
     signedOut();
     return;
   }
+  keyPrefix.set(session.key_prefix);
   operator.set(session.operator);
   away.set(undefined);
   providerLogout.set("");

@@ -74,10 +74,11 @@ export const api = createClient<paths>({
 });
 
 api.use({
-  onRequest: ({ request }) => {
+  onRequest: ({ request, schemaPath }) => {
     for (const [name, value] of presence()) request.headers.set(name, value);
     // A filter or an address may have a tenant's name. A change fails when its id is new and may be a mistake.
-    request.headers.set("Prefer", request.method === "GET" ? "tenant-names" : "handling=strict");
+    const reads = request.method === "GET" || schemaPath === "/api/v1/keys:search";
+    request.headers.set("Prefer", reads ? "tenant-names" : "handling=strict");
   },
   onResponse: async ({ response }) => {
     if (response.ok) return;

@@ -2741,6 +2741,71 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/keys:search": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Find API keys by a text that may be a secret
+         * @description It changes nothing, and is not in the audit log. A rotated key is also found by its earlier value.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description Items on a page, 100 by default. */
+                    limit?: components["parameters"]["limit"];
+                    /** @description next of the previous page. */
+                    after?: components["parameters"]["after"];
+                    /** @description id or updated; - in front reverses the order. */
+                    sort?: string;
+                    /** @description Only keys of this tenant. */
+                    tenant?: string;
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                    /** @description Reason for the audit log. A reason in the body of a POST has priority. */
+                    reason?: components["parameters"]["reason"];
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": {
+                        /** @description true: only a whole key or a whole id matches. */
+                        exact?: boolean;
+                        /** @description A whole key, also an imported one, or part of an id or of a name. */
+                        q: string;
+                    };
+                };
+            };
+            responses: {
+                /** @description The keys. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            items: components["schemas"]["Key"][];
+                            next?: components["schemas"]["Next"];
+                        };
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/limit-hits": {
         parameters: {
             query?: never;
@@ -8010,6 +8075,8 @@ export interface components {
              * @description When the session ends without further activity.
              */
             idle_until?: string;
+            /** @description The prefix of API keys, by which the admin UI keeps them out of URLs. */
+            key_prefix?: string;
             login: {
                 oidc?: {
                     issuer: string;

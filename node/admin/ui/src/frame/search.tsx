@@ -2,8 +2,9 @@ import { useLocation } from "preact-iso";
 import { useEffect, useId, useRef, useState } from "preact/hooks";
 import { useHref } from "../address";
 import { api, ok } from "../api/client";
-import { Icon } from "../kit";
+import { Icon, searchText } from "../kit";
 import { pages } from "../pages";
+import { searchKeys } from "../pages/keys/search";
 
 interface Hit {
   kind: string;
@@ -14,7 +15,7 @@ interface Hit {
 const address = /^(\d{1,3}(\.\d{1,3}){3}|[0-9a-f]*:[0-9a-f:.]+)(\/\d{1,3})?$/i;
 const requestId = /^[\w.-]{8,128}$/;
 
-/** Finds tenants, users and operators by e-mail address, requests by id, addresses, routes and pages. */
+/** Finds tenants, users and operators by e-mail address, API keys, requests by id, addresses, routes and pages. */
 export function Search({ box }: { box: { current: HTMLInputElement | null } }) {
   const [text, setText] = useState("");
   const [hits, setHits] = useState<Hit[]>([]);
@@ -36,11 +37,11 @@ export function Search({ box }: { box: { current: HTMLInputElement | null } }) {
     }
     const abort = new AbortController();
     const timer = setTimeout(() => {
-      setHits(guesses(wanted, make.current));
-      void found(wanted, make.current, abort.signal).then((more) => {
-        if (abort.signal.aborted) return;
-        setHits([...more, ...guesses(wanted, make.current)]);
-        setSearched(text);
+      const show = (now: Hit[]) => {
+        if (!abort.signal.aborted) setHits(now);
+      };
+      void search(wanted, make.current, abort.signal, show).then(() => {
+        if (!abort.signal.aborted) setSearched(text);
       });
     }, 150);
     return () => {
@@ -70,7 +71,7 @@ export function Search({ box }: { box: { current: HTMLInputElement | null } }) {
   return (
     <div class="search">
       <Icon name="search" />
-      <input ref={box} type="text" enterkeyhint="search" value={text} placeholder="Search tenant, email, request ID, IP or route" aria-label="Search"
+      <input ref={box} type="text" enterkeyhint="search" value={text} placeholder="Search tenant, email, key, request ID, IP or route" aria-label="Search"
         role="combobox" aria-expanded={shown} aria-controls={id} aria-autocomplete="list" aria-activedescendant={shown ? `${id}-${at}` : undefined}
         autocomplete="off" spellcheck={false}
         onInput={(e) => setText(e.currentTarget.value)} onFocus={() => setOpen(true)} onBlur={() => setOpen(false)} onKeyDown={pressed} />
@@ -91,6 +92,29 @@ export function Search({ box }: { box: { current: HTMLInputElement | null } }) {
 }
 
 type Href = ReturnType<typeof useHref>;
+
+/** Shows hits as they arrive. Keys come first, because the other searches and their links put the text into URLs. */
+async function search(text: string, href: Href, signal: AbortSignal, show: (hits: Hit[]) => void) {
+  const guessed = guesses(text, href);
+  show(guessed.filter((hit) => hit.kind === "page"));
+  const asKey = await keys(text, href, signal);
+  if (asKey.length > 0) {
+    show(asKey);
+    return;
+  }
+  show(guessed);
+  show([...await found(text, href, signal), ...guessed]);
+}
+
+/** The key with this secret or id, and its requests. Of a revoked key, only the requests are left. */
+async function keys(text: string, href: Href, signal: AbortSignal): Promise<Hit[]> {
+  const page = await searchKeys(text, { limit: 1 }, signal, true).catch(() => undefined); // the rest works without the database
+  const key = page?.items[0];
+  const id = key?.id ?? searchText(text);
+  const requests = { kind: "requests with this key", text: id, href: href("/requests", undefined, { key: id }) };
+  if (key) return [{ kind: "API key", text: key.name, href: href("/keys", id) }, requests];
+  return id === text ? [] : [requests];
+}
 
 /** What the text may be, judged by its form. */
 function guesses(text: string, href: Href): Hit[] {

@@ -1,7 +1,9 @@
 import { isValidElement, toChildArray, type ComponentChildren } from "preact";
 import { useEffect, useId, useRef, useState } from "preact/hooks";
 import { useQuery } from "../address";
+import { keyPrefix } from "../session";
 import { Icon } from "./icon";
+import { withoutSecret } from "./secret";
 
 /** Filters above a table. A phone shows the first, and a button for the others that says how many of them are set. */
 export function Filters({ children }: { children: ComponentChildren }) {
@@ -28,19 +30,44 @@ interface FindProps {
   label: string;
 }
 
-/** A text filter. It is applied when the typing stops. */
+/** The text of a search field as it may go into a URL: trimmed, and an API key cut to its id. */
+export function searchText(text: string): string {
+  return withoutSecret(text.trim(), keyPrefix.get());
+}
+
+/** A text filter whose value is in the address. */
 export function Find({ name, label }: FindProps) {
   const [query, setQuery] = useQuery();
-  const given = query[name] ?? "";
-  const [text, setText] = useState(given);
+  return <TextFilter label={label} value={query[name] ?? ""} clean={searchText} onChange={(value) => setQuery({ [name]: value })} />;
+}
+
+interface TextFilterProps {
+  label: string;
+  value: string;
+  /** Turns the typed text into the value. */
+  clean: (text: string) => string;
+  onChange: (value: string) => void;
+}
+
+/** A text filter. It is applied when the typing stops. */
+export function TextFilter({ label, value, clean, onChange }: TextFilterProps) {
+  const [text, setText] = useState(value);
   const id = useId();
   const timer = useRef<ReturnType<typeof setTimeout>>(undefined);
-  useEffect(() => setText(given), [given]);
+  const applied = useRef(value);
+  useEffect(() => {
+    // Only a change from outside replaces the text. Without its beginning, the rest of a key would not be recognised.
+    if (value !== applied.current) setText(value);
+    applied.current = value;
+  }, [value]);
   useEffect(() => () => clearTimeout(timer.current), []);
-  const typed = (value: string) => {
-    setText(value);
+  const typed = (now: string) => {
+    setText(now);
     clearTimeout(timer.current);
-    timer.current = setTimeout(() => setQuery({ [name]: value.trim() }), 250);
+    timer.current = setTimeout(() => {
+      applied.current = clean(now);
+      onChange(applied.current);
+    }, 250);
   };
   return (
     <div class="filter">

@@ -5,7 +5,7 @@ export { csv, download } from "./csv";
 export { Dialog } from "./dialog";
 export { Command, Empty } from "./empty";
 export { Few, Rest } from "./few";
-export { Choice, Filters, Find } from "./filter";
+export { Choice, Filters, Find, searchText, TextFilter } from "./filter";
 export { Field, Form } from "./form";
 export { Icon, type IconName } from "./icon";
 export { Failure, Loaded, Skeleton, useLoad, type Load } from "./load";

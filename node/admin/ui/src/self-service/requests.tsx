@@ -3,6 +3,7 @@ import { Copy } from "../kit/button";
 import { Icon } from "../kit/icon";
 import { Loaded, useLoad } from "../kit/load";
 import { duration } from "../kit/numbers";
+import { withoutSecret } from "../kit/secret";
 import { Time, useNow } from "../kit/time";
 import { api, ok, type Schema } from "./api";
 import { Limits } from "./limits";
@@ -13,10 +14,16 @@ function stateOf(status: number): State {
   return status >= 400 ? "warn" : "good";
 }
 
+/** Keeps the secret of an API key out of the address that the form leads to. */
+function cutKey(form: HTMLFormElement) {
+  const input = form.querySelector("input");
+  if (input) input.value = withoutSecret(input.value);
+}
+
 export function Requests() {
   const requests = useLoad((signal) => ok(api.GET("/api/v1/requests", { params: { query: { limit: 10 } }, signal })), []);
   const find = (
-    <form action="." role="search">
+    <form action="." role="search" onSubmit={(e) => cutKey(e.currentTarget)}>
       <input name="request" aria-label="Request ID" placeholder="Request ID" required autocomplete="off" spellcheck={false} />
       <button type="submit">Look up</button>
     </form>

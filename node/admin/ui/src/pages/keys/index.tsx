@@ -1,11 +1,12 @@
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { type PageProps, useHref, useQuery } from "../../address";
 import { api, ok } from "../../api/client";
-import { Command, Empty, Filters, Find, Icon, Table, type Column } from "../../kit";
+import { Command, Empty, Filters, Find, Icon, Table, TextFilter, type Column } from "../../kit";
 import { may } from "../../session";
 import { NewKey } from "./change";
 import { KeyState, keyColumns, type Key } from "./key";
 import { OneKey } from "./one";
+import { searchKeys } from "./search";
 import { TenantName } from "../tenants/name";
 import "../tenants/tenants.css";
 
@@ -15,7 +16,13 @@ export function Keys({ id }: PageProps) {
 }
 
 function KeyList() {
-  const [{ q, tenant }] = useQuery();
+  const [{ q: linked, tenant }, setQuery] = useQuery();
+  const [q, setQ] = useState(linked ?? ""); // it may be an imported key, so it is not kept in the address
+  useEffect(() => {
+    if (!linked) return;
+    setQ(linked);
+    setQuery({ q: undefined });
+  }, [linked, setQuery]);
   const [making, setMaking] = useState(false);
   const [turn, setTurn] = useState(0);
   const href = useHref();
@@ -32,13 +39,21 @@ function KeyList() {
         {may("admin") && <button type="button" class="main" onClick={() => setMaking(true)}><Icon name="plus" /> New key</button>}
       </header>
       <Filters>
-        <Find name="q" label="ID or name" />
+        <TextFilter label="Key, ID or name" value={q} clean={(text) => text.trim()} onChange={setQ} />
         <Find name="tenant" label="Tenant" />
       </Filters>
       <Table
         name="keys" columns={columns} id={(k) => k.id} deps={[q, tenant, turn]}
-        load={(page, signal) => ok(api.GET("/api/v1/keys", { params: { query: { ...page, ...(q && { q }), ...(tenant && { tenant }) } }, signal }))}
-        empty={q || tenant ? <Empty title="No matching keys"><p><a href={href("/keys")}>Clear filters</a></p></Empty> : (
+        load={(page, signal) => {
+          const query = { ...page, ...(tenant && { tenant }) };
+          return q ? searchKeys(q, query, signal) : ok(api.GET("/api/v1/keys", { params: { query }, signal }));
+        }}
+        empty={q || tenant ? (
+          <Empty title={tenant ? "No matching keys of this tenant" : "No matching keys"}>
+            {q && <p>Revoked keys are not listed. To find an imported key by its value, paste all of it and nothing else.</p>}
+            <p><a href={href("/keys")} onClick={() => setQ("")}>Clear filters</a></p>
+          </Empty>
+        ) : (
           <Empty title="No API keys yet">
             <p>Create an API key for an integration that cannot obtain a token.</p>
             <Command text="sluice key create --tenant acme --name 'Nightly export'" />

@@ -1,6 +1,6 @@
 import { useRef, useState } from "preact/hooks";
 import { api, ok } from "../../api/client";
-import { Field, Name, Rest, useLoad } from "../../kit";
+import { Field, Name, Rest, searchText, useLoad } from "../../kit";
 import { useTenantName } from "./name";
 
 interface Props {
@@ -24,8 +24,9 @@ export function TenantField({ help, onInput, ...rest }: Props) {
   const given = useTenantName(rest.value ?? "");
   const name = q === undefined && given !== rest.value ? given : tenants.find((t) => t.tenant === q)?.name;
   const type = (text: string) => {
-    setQ(text.trim());
-    onInput?.(text);
+    const wanted = searchText(text);
+    setQ(wanted);
+    onInput?.(wanted);
   };
   const pick = (id: string) => {
     const input = box.current?.querySelector("input");
