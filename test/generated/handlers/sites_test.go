@@ -101,7 +101,8 @@ func startSites(t *testing.T, journal string) []*site {
 		for _, v := range s.variants {
 			app := startApplication(t, s, v, journal)
 			for _, l := range usable {
-				if slices.Contains(l.variants, v) {
+				lacksDocument := l.document && s.framework != "fastapi"
+				if slices.Contains(l.variants, v) && !lacksDocument {
 					sites = append(sites, &site{name: fmt.Sprint("site", len(sites)), app: app, layout: l})
 				}
 			}
