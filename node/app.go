@@ -165,7 +165,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	}
 	a.gossip.ShareLimits(a.limits.Fingerprint())
 	a.gossip.ReceiveAddresses(a.limits.ReceiveAddresses)
-	a.upstreams = upstream.NewRegistry(upstream.Options{TLS: a.certs.Service, Log: log})
+	a.upstreams = upstream.NewRegistry(upstream.Options{TLS: a.certs.Service, Dial: o.dialUpstream, Log: log})
 
 	if a.logins, err = a.newLogins(doc); err != nil {
 		return nil, err

@@ -41,6 +41,8 @@ type grownNode struct {
 
 	keepKeys int
 	periodic growth.Growth // of the jobs of an idle node
+
+	dialUpstream func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 const grownToken = "operator-0123456789abcdef"
@@ -116,7 +118,7 @@ routes:
 // start starts the node, which runs until the test ends.
 func (n *grownNode) start(doc *conf.Document) {
 	log := slog.New(slog.DiscardHandler)
-	a := must.Get(newApp(doc, log, new(slog.LevelVar), Options{Chain: &upgrade.Chain{}}))
+	a := must.Get(newApp(doc, log, new(slog.LevelVar), Options{Chain: &upgrade.Chain{}, dialUpstream: n.dialUpstream}))
 	n.app, n.file = a, doc.File()
 	socket := testkit.NewPipeListener()
 	a.listeners = proxy.NewListeners(a.gateway, proxy.Sockets{

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"os"
 	"os/signal"
 	"runtime/debug"
@@ -27,6 +28,9 @@ type Options struct {
 	Version       string
 	Chain         *upgrade.Chain // the processes of this node; it learns why a start fails
 	StopWithStdin bool           // the end of standard input counts as SIGTERM
+
+	// dialUpstream replaces the network in simulated time. It may be nil.
+	dialUpstream func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // Run runs a node until ctx ends, a signal stops it, or an upgrade has replaced it. It takes over the process's
