@@ -10,7 +10,6 @@ import (
 	"sluice/cluster"
 	"sluice/internal/resources"
 	"sluice/telemetry/alert"
-	"sluice/telemetry/series"
 	"sluice/waf/bans"
 )
 
@@ -89,10 +88,6 @@ var hasOwnAlert = map[string]bool{
 // outlierSignals adds details that help to find the cause of an alert.
 func (a *alerts) outlierSignals(now time.Time, add func(kind string, value float64, labels map[string]string)) {
 	app := a.app
-	var minute series.Point
-	app.traffic.Store.Window(&minute, series.Key{Kind: series.Total}, now, time.Minute)
-	add(alert.NodeErrors, float64(minute.Classes[series.Class5xx]),
-		map[string]string{"node": app.startConfig.Node.Name})
 	for _, s := range app.upstreams.NotableStatus() {
 		for _, e := range s.Endpoints {
 			failed := a.counters.increase("upstream "+s.Name+" "+e.URL, float64(e.Failures), now)

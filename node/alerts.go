@@ -2,10 +2,13 @@ package node
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
+	"net/url"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -45,7 +48,7 @@ func newAlerts(a *app, doc *conf.Document) *alerts {
 	}
 	al.Evaluator = alert.New(alert.Options{
 		Replicated: alertState{a.replicated}, IsLeader: al.isLeader, Measure: al.measure, HourRate: al.hourRate,
-		Node: doc.Node.Name, Log: a.log,
+		SearchLog: al.searchLog, Node: doc.Node.Name, Log: a.log,
 	})
 	a.traffic.Signals, a.traffic.State = al.signals, a.localNode
 	al.apply(doc)
@@ -149,6 +152,19 @@ func (a *alerts) measure(ctx context.Context, periods alert.Periods) *alert.Meas
 		l.Reports[d] = a.app.traffic.Report(ctx, d, periods[d])
 	}
 	return l
+}
+
+// searchLog returns the newest matching requests of all nodes. A node without a log file searches those in its memory.
+func (a *alerts) searchLog(ctx context.Context, conditions url.Values, limit int) ([]json.RawMessage, error) {
+	q := logapi.Query{Log: "access", Conditions: maps.Clone(conditions)}
+	q.Conditions.Set("memory", "true")
+	q.Conditions.Set("health_checks", "false")
+	q.Conditions.Set("limit", strconv.Itoa(limit))
+	page, err := logapi.SearchNodes(ctx, a.app.explainer.LogNodes(), q, limit, "")
+	if err != nil {
+		return nil, err
+	}
+	return page.Items, nil
 }
 
 // driftSignals counts the configurations of each version beyond the first. Versions are not compared, because each has

@@ -50,7 +50,11 @@ func (p *platform) judge(lasts time.Duration, is truth) {
 		p.t.Errorf("no notification begins with %q", is.lead)
 	}
 	p.wantIn(sent[0].Summary, is.cause...)
-	p.wantIn(p.run(sent[0].Alerts[0].Command), is.shown...)
+	command := sent[0].Alerts[0].Command
+	if strings.HasPrefix(command, "sluice logs") {
+		command += " -o json" // only a terminal gets the columns with the address and the rejected key
+	}
+	p.wantIn(p.run(command), is.shown...)
 }
 
 func (p *platform) wantIn(text string, parts ...string) {
@@ -140,7 +144,7 @@ func TestIncident_AScan(t *testing.T) {
 			folders := []string{"/wp-admin", "/.git", "/backup", "/cgi-bin", "/api"}
 			p.get(fmt.Sprintf("%s/%x.php", folders[random.IntN(len(folders))], random.Uint32()), scanner, "")
 		})
-		p.judge(4*time.Minute, truth{cause: []string{"scan", scanner}, shown: []string{".php"}})
+		p.judge(4*time.Minute, truth{cause: []string{"scan", scanner}, shown: []string{".php", scanner}})
 
 		p.run("sluice ban create " + scanner + " --for 1h --reason scanner")
 		p.judge(3*time.Minute, truth{cause: []string{"stop", scanner}, shown: []string{scanner}})

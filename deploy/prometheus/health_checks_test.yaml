@@ -14,7 +14,7 @@ tests:
     alert_rule_test:
       - eval_time: 15m
         alertname: SluiceAuthFailures
-        exp_alerts: [{exp_labels: {severity: ticket, rule: auth_failures}, exp_annotations: {summary: "75% of the requests have credentials that are rejected", command: "sluice logs --since 15m --status 401", runbook_url: "docs/alerts.md#auth_failures"}}]
+        exp_alerts: [{exp_labels: {severity: ticket, rule: auth_failures}, exp_annotations: {summary: "75% of the requests are rejected with 401", command: "sluice logs --since 15m --status 401", runbook_url: "docs/alerts.md#auth_failures"}}]
       - {eval_time: 15m, alertname: SluiceHighErrorRate, exp_alerts: []}
   - name: Other requests without a route still count, and once.
     interval: 1m
@@ -27,4 +27,4 @@ tests:
     alert_rule_test:
       - eval_time: 15m
         alertname: SluiceHighErrorRate
-        exp_alerts: [{exp_labels: {severity: page, rule: error_rate, route: none, service: none}, exp_annotations: {summary: "50% of the responses of none are 5xx", command: "sluice logs --since 15m --route 'none' --status 5xx", runbook_url: "docs/alerts.md#error_rate"}}]
+        exp_alerts: [{exp_labels: {severity: page, rule: error_rate, route: none, service: none}, exp_annotations: {summary: "route none fails with 5xx for 50% of requests", command: "sluice logs --since 15m --route 'none' --status 5xx", runbook_url: "docs/alerts.md#error_rate"}}]

@@ -63,7 +63,7 @@ groups:
         keep_firing_for: 2m
         labels: {severity: page, rule: error_rate}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the responses of {{ $labels.route }} are 5xx"
+          summary: "route {{ $labels.route }} fails with 5xx for {{ $value | humanizePercentage }} of requests"
           command: 'sluice logs --since 15m --route ''{{ reReplaceAll "''" "" $labels.route }}'' --status 5xx'
           runbook_url: 'docs/alerts.md#error_rate'
       - alert: SluiceTenantErrors
@@ -74,7 +74,7 @@ groups:
         keep_firing_for: 2m
         labels: {severity: ticket, rule: tenant_errors}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the responses of {{ $labels.route }} to {{ $labels.tenant }} are 5xx"
+          summary: "tenant {{ $labels.tenant }} is affected: route {{ $labels.route }} fails with 5xx for {{ $value | humanizePercentage }} of its requests"
           command: 'sluice logs --since 15m --tenant ''{{ reReplaceAll "''" "" $labels.tenant }}'' --route ''{{ reReplaceAll "''" "" $labels.route }}'' --status 5xx'
           runbook_url: 'docs/alerts.md#error_rate'
       - alert: SluiceOperationErrors
@@ -85,7 +85,7 @@ groups:
         keep_firing_for: 2m
         labels: {severity: ticket, rule: operation_errors}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the responses of {{ $labels.operation }} of {{ $labels.service }} are 5xx"
+          summary: "{{ $labels.operation }} of service {{ $labels.service }} fails with 5xx for {{ $value | humanizePercentage }} of requests"
           command: 'sluice logs --since 15m --status 5xx'
           runbook_url: 'docs/alerts.md#error_rate'
       - alert: SluiceSlowResponses
@@ -96,7 +96,7 @@ groups:
         keep_firing_for: 5m
         labels: {severity: ticket, rule: p99}
         annotations:
-          summary: "p99 of {{ $labels.route }} is {{ $value | humanizeDuration }}"
+          summary: "route {{ $labels.route }} takes {{ $value | humanizeDuration }} at p99"
           command: 'sluice logs --since 15m --route ''{{ reReplaceAll "''" "" $labels.route }}'' --slower-than 4000ms'
           runbook_url: 'docs/alerts.md#p50-p90-p95-p99'
       - alert: SluiceErrorsRise
@@ -108,7 +108,7 @@ groups:
         for: 2m
         labels: {severity: ticket, rule: error_rise}
         annotations:
-          summary: "{{ $labels.route }} fails {{ $value | humanize }} times as often as usual for {{ $labels.tenant }}"
+          summary: "tenant {{ $labels.tenant }} is affected: route {{ $labels.route }} fails with 5xx at least {{ $value | humanize }} times as often as usual"
           command: 'sluice logs --since 15m --tenant ''{{ reReplaceAll "''" "" $labels.tenant }}'' --route ''{{ reReplaceAll "''" "" $labels.route }}'' --status 5xx'
           runbook_url: 'docs/alerts.md#error_rise'
       - alert: SluiceLatencyRise
@@ -119,7 +119,7 @@ groups:
         for: 3m
         labels: {severity: ticket, rule: latency_rise}
         annotations:
-          summary: "p95 of {{ $labels.route }} is {{ $value | humanize }} times the usual"
+          summary: "route {{ $labels.route }} takes at least {{ $value | humanize }} times as long as usual at p95"
           command: 'sluice logs --since 15m --route ''{{ reReplaceAll "''" "" $labels.route }}'' --slower-than 80ms'
           runbook_url: 'docs/alerts.md#latency_rise'
       - alert: SluiceTrafficHigh
@@ -153,7 +153,7 @@ groups:
         keep_firing_for: 5m
         labels: {severity: ticket, rule: client_errors}
         annotations:
-          summary: "the share of answers with 4xx rose by {{ $value | humanizePercentage }} against the day before"
+          summary: "4xx responses have risen by {{ $value | humanizePercentage }} of all requests"
           command: 'sluice logs --since 15m --status 4xx'
           runbook_url: 'docs/alerts.md#client_errors'
       - alert: SluiceAuthRise
@@ -164,7 +164,7 @@ groups:
         keep_firing_for: 5m
         labels: {severity: ticket, rule: auth_rise}
         annotations:
-          summary: "credentials are rejected {{ $value | humanize }} times as often as in the day before"
+          summary: "requests are rejected with 401 at least {{ $value | humanize }} times as often as before"
           command: 'sluice logs --since 15m --status 401'
           runbook_url: 'docs/alerts.md#auth_rise'
       - alert: SluiceAuthFailures
@@ -175,7 +175,7 @@ groups:
         keep_firing_for: 5m
         labels: {severity: ticket, rule: auth_failures}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the requests have credentials that are rejected"
+          summary: "{{ $value | humanizePercentage }} of the requests are rejected with 401"
           command: 'sluice logs --since 15m --status 401'
           runbook_url: 'docs/alerts.md#auth_failures'
       - alert: SluiceLimitViolations
@@ -186,7 +186,7 @@ groups:
         keep_firing_for: 5m
         labels: {severity: info, rule: limit_violations}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the requests of {{ $labels.tenant }} are over a limit"
+          summary: "{{ $value | humanizePercentage }} of the requests of tenant {{ $labels.tenant }} exceed a rate limit (429)"
           command: 'sluice tenant get ''{{ reReplaceAll "''" "" $labels.tenant }}'''
           runbook_url: 'docs/alerts.md#limit_violations'
       - alert: SluiceUpstreamDown
@@ -195,7 +195,7 @@ groups:
         for: 1m
         labels: {severity: page, rule: upstream_down}
         annotations:
-          summary: "{{ $labels.upstream }} of {{ $labels.service }} is not healthy, as seen by {{ $value }} nodes"
+          summary: "upstream {{ $labels.upstream }} of service {{ $labels.service }} is down for {{ $value }} of the nodes"
           command: 'sluice logs --since 15m --status ''>=502'''
           runbook_url: 'docs/alerts.md#upstream_down'
       - alert: SluiceNodeLost
@@ -204,7 +204,7 @@ groups:
         for: 1m
         labels: {severity: page, rule: node_lost}
         annotations:
-          summary: "node {{ $labels.about }} is lost"
+          summary: "node {{ $labels.about }} is down or unreachable"
           command: 'sluice status'
           runbook_url: 'docs/alerts.md#node_lost'
       - alert: SluiceRedisDown
@@ -213,7 +213,7 @@ groups:
         for: 1m
         labels: {severity: ticket, rule: redis_down}
         annotations:
-          summary: "Redis does not answer {{ $value }} nodes"
+          summary: "{{ $value }} of the nodes cannot use Redis"
           command: 'sluice status --verbose'
           runbook_url: 'docs/alerts.md#redis_down'
       - alert: SluiceStoreDown
@@ -222,7 +222,7 @@ groups:
         for: 1m
         labels: {severity: ticket, rule: store_down}
         annotations:
-          summary: "the database ({{ $labels.engine }}) does not answer {{ $value }} nodes"
+          summary: "{{ $value }} of the nodes cannot use the database ({{ $labels.engine }}), so changes are rejected there"
           command: 'sluice status'
           runbook_url: 'docs/alerts.md#store_down'
       - alert: SluiceCertificateExpiring
@@ -240,7 +240,7 @@ groups:
         for: 5m
         labels: {severity: ticket, rule: acme}
         annotations:
-          summary: "no certificate for {{ $labels.about }} by ACME; failed orders: {{ $value }}"
+          summary: "ACME orders of a certificate for {{ $labels.about }} fail ({{ $value }} in a row)"
           command: 'sluice status'
           runbook_url: 'docs/alerts.md#acme'
       - alert: SluiceDomainGivenUp
@@ -286,7 +286,7 @@ groups:
         keep_firing_for: 5m
         labels: {severity: ticket, rule: attacks}
         annotations:
-          summary: "attackers are found or rejected {{ $value }} times a minute"
+          summary: "the firewall and bans stop about {{ $value }} requests a minute"
           command: 'sluice logs security --since 15m'
           runbook_url: 'docs/alerts.md#attacks'
       - alert: SluiceManyBans
@@ -322,7 +322,7 @@ groups:
         keep_firing_for: 5m
         labels: {severity: page, rule: memory}
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory"
+          summary: "node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory"
           command: 'sluice status'
           runbook_url: 'docs/alerts.md#memory'
       - alert: SluiceOpenFiles
@@ -332,7 +332,7 @@ groups:
         keep_firing_for: 5m
         labels: {severity: page, rule: open_files}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of the files open that it may"
+          summary: "node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors"
           command: 'sluice top --window 5m'
           runbook_url: 'docs/alerts.md#open_files'
       - alert: SluiceConfigRejected
@@ -341,7 +341,7 @@ groups:
         for: 1m
         labels: {severity: ticket, rule: config_refused}
         annotations:
-          summary: "{{ $labels.instance }} rejected its configuration and goes on with the one before"
+          summary: "node {{ $labels.instance }} rejected the new configuration, so the previous one stays in force"
           command: 'sluice status'
           runbook_url: 'docs/alerts.md#config_refused'
       - alert: SluiceConfigDrift
@@ -360,7 +360,7 @@ groups:
         for: 1m
         labels: {severity: ticket, rule: logs_dropped}
         annotations:
-          summary: "{{ $labels.sink }} drops lines"
+          summary: "the log {{ $labels.sink }} drops lines"
           command: 'sluice status'
           runbook_url: 'docs/alerts.md#logs_dropped'
       - alert: SluiceLimitsAlone
@@ -369,7 +369,7 @@ groups:
         for: 1m
         labels: {severity: ticket, rule: limits_alone}
         annotations:
-          summary: "{{ $value }} nodes cannot reach the authority of limits: each admits its own share or, in the strict mode, nothing"
+          summary: "{{ $value }} of the nodes cannot share quotas with the cluster: each admits only its own share or, in strict mode, nothing"
           command: 'sluice status --verbose'
           runbook_url: 'docs/alerts.md#limits_alone'
       - alert: SluiceBudgetNearlySpent
@@ -378,7 +378,7 @@ groups:
         for: 1m
         labels: {severity: info, rule: budget}
         annotations:
-          summary: "{{ $labels.tenant }} has spent {{ $value | humanizePercentage }} of the budget {{ $labels.limit }}"
+          summary: "tenant {{ $labels.tenant }} has spent {{ $value | humanizePercentage }} of the budget {{ $labels.limit }}"
           command: 'sluice tenant get ''{{ reReplaceAll "''" "" $labels.tenant }}'''
           runbook_url: 'docs/alerts.md#budget'
       - alert: SluiceDegraded
@@ -387,7 +387,7 @@ groups:
         for: 1m
         labels: {severity: ticket, rule: degraded}
         annotations:
-          summary: "the component {{ $labels.about }} does not work as it should on {{ $value }} nodes"
+          summary: "the component {{ $labels.about }} reports a problem on {{ $value }} of the nodes"
           command: 'sluice status'
           runbook_url: 'docs/alerts.md#degraded'
 
@@ -400,7 +400,7 @@ groups:
         keep_firing_for: 2m
         labels: {severity: page}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the requests of {{ $labels.route }} are calls that fail with the status 200"
+          summary: "{{ $value | humanizePercentage }} of the requests on route {{ $labels.route }} are calls that fail with the status 200"
           command: 'sluice logs --since 15m --grep outcome.:.failed'
           runbook_url: 'docs/alerts.md#error_rate'
       - alert: SluiceToolErrors
@@ -411,26 +411,26 @@ groups:
         keep_firing_for: 2m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the requests of {{ $labels.route }} are MCP calls that end with an error"
+          summary: "{{ $value | humanizePercentage }} of the requests on route {{ $labels.route }} are MCP calls that end with an error"
           command: 'sluice logs --since 15m --grep outcome.:.call_error'
           runbook_url: 'docs/alerts.md#error_rate'
       - alert: SluiceNodeDown
         expr: up{job="sluice"} == 0
         for: 1m
         labels: {severity: page}
-        annotations: {summary: "{{ $labels.instance }} does not answer"}
+        annotations: {summary: "Prometheus cannot scrape node {{ $labels.instance }}", command: "sluice status"}
       - alert: SluiceOverheadHigh
         expr: histogram_quantile(0.99, sum by (le) (rate(sluice_overhead_seconds_bucket[5m]))) > 0.005
         for: 5m
         labels: {severity: ticket}
-        annotations: {summary: "sluice adds {{ $value | humanizeDuration }} at p99"}
+        annotations: {summary: "sluice adds {{ $value | humanizeDuration }} to requests at p99", command: "sluice top --window 5m"}
       - alert: SluiceRedisSlow
         expr: histogram_quantile(0.99, sum by (le) (rate(sluice_redis_seconds_bucket[5m]))) > 0.02
         for: 5m
         labels: {severity: ticket}
-        annotations: {summary: "Redis takes {{ $value | humanizeDuration }} at p99"}
+        annotations: {summary: "Redis takes {{ $value | humanizeDuration }} at p99", command: "sluice status --verbose"}
       - alert: SluiceNoUpstream
         expr: max by (service) (sluice_upstream_panic) > 0
         for: 1m
         labels: {severity: page}
-        annotations: {summary: "no upstream of {{ $labels.service }} is available"}
+        annotations: {summary: "no upstream of service {{ $labels.service }} is available", command: "sluice logs --since 15m --status '>=502'"}

@@ -16,30 +16,30 @@ tests:
       - {eval_time: 4m, alertname: SluiceNodeDown, exp_alerts: []}
       - eval_time: 8m
         alertname: SluiceNodeDown
-        exp_alerts: [{exp_labels: {severity: page, job: sluice, instance: a}, exp_annotations: {summary: "a does not answer"}}]
+        exp_alerts: [{exp_labels: {severity: page, job: sluice, instance: a}, exp_annotations: {summary: "Prometheus cannot scrape node a", command: "sluice status"}}]
       - {eval_time: 17m, alertname: SluiceNodeDown, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceHighErrorRate
-        exp_alerts: [{exp_labels: {severity: page, rule: error_rate, route: r}, exp_annotations: {summary: "10% of the responses of r are 5xx", command: "sluice logs --since 15m --route 'r' --status 5xx", runbook_url: "docs/alerts.md#error_rate"}}]
+        exp_alerts: [{exp_labels: {severity: page, rule: error_rate, route: r}, exp_annotations: {summary: "route r fails with 5xx for 10% of requests", command: "sluice logs --since 15m --route 'r' --status 5xx", runbook_url: "docs/alerts.md#error_rate"}}]
       - {eval_time: 25m, alertname: SluiceHighErrorRate, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceFailedCalls
-        exp_alerts: [{exp_labels: {severity: page, route: r}, exp_annotations: {summary: "20% of the requests of r are calls that fail with the status 200", command: "sluice logs --since 15m --grep outcome.:.failed", runbook_url: "docs/alerts.md#error_rate"}}]
+        exp_alerts: [{exp_labels: {severity: page, route: r}, exp_annotations: {summary: "20% of the requests on route r are calls that fail with the status 200", command: "sluice logs --since 15m --grep outcome.:.failed", runbook_url: "docs/alerts.md#error_rate"}}]
       - eval_time: 15m
         alertname: SluiceToolErrors
-        exp_alerts: [{exp_labels: {severity: ticket, route: r}, exp_annotations: {summary: "50% of the requests of r are MCP calls that end with an error", command: "sluice logs --since 15m --grep outcome.:.call_error", runbook_url: "docs/alerts.md#error_rate"}}]
+        exp_alerts: [{exp_labels: {severity: ticket, route: r}, exp_annotations: {summary: "50% of the requests on route r are MCP calls that end with an error", command: "sluice logs --since 15m --grep outcome.:.call_error", runbook_url: "docs/alerts.md#error_rate"}}]
       - {eval_time: 25m, alertname: SluiceFailedCalls, exp_alerts: []}
       - eval_time: 8m
         alertname: SluiceNodeLost
-        exp_alerts: [{exp_labels: {severity: page, rule: node_lost, about: gw-3}, exp_annotations: {summary: "node gw-3 is lost", command: "sluice status", runbook_url: "docs/alerts.md#node_lost"}}]
+        exp_alerts: [{exp_labels: {severity: page, rule: node_lost, about: gw-3}, exp_annotations: {summary: "node gw-3 is down or unreachable", command: "sluice status", runbook_url: "docs/alerts.md#node_lost"}}]
       - {eval_time: 15m, alertname: SluiceNodeLost, exp_alerts: []}
       - eval_time: 8m
         alertname: SluiceUpstreamDown
-        exp_alerts: [{exp_labels: {severity: page, rule: upstream_down, service: s, upstream: u}, exp_annotations: {summary: "u of s is not healthy, as seen by 1 nodes", command: "sluice logs --since 15m --status '>=502'", runbook_url: "docs/alerts.md#upstream_down"}}]
+        exp_alerts: [{exp_labels: {severity: page, rule: upstream_down, service: s, upstream: u}, exp_annotations: {summary: "upstream u of service s is down for 1 of the nodes", command: "sluice logs --since 15m --status '>=502'", runbook_url: "docs/alerts.md#upstream_down"}}]
       - {eval_time: 15m, alertname: SluiceUpstreamDown, exp_alerts: []}
       - eval_time: 8m
         alertname: SluiceConfigRejected
-        exp_alerts: [{exp_labels: {severity: ticket, rule: config_refused}, exp_annotations: {summary: " rejected its configuration and goes on with the one before", command: "sluice status", runbook_url: "docs/alerts.md#config_refused"}}]
+        exp_alerts: [{exp_labels: {severity: ticket, rule: config_refused}, exp_annotations: {summary: "node  rejected the new configuration, so the previous one stays in force", command: "sluice status", runbook_url: "docs/alerts.md#config_refused"}}]
       - {eval_time: 15m, alertname: SluiceConfigRejected, exp_alerts: []}
   - interval: 30s
     input_series:
@@ -75,30 +75,30 @@ tests:
     alert_rule_test:
       - eval_time: 15m
         alertname: SluiceSlowResponses
-        exp_alerts: [{exp_labels: {severity: ticket, rule: p99, route: r}, exp_annotations: {summary: "p99 of r is 9.95s", command: "sluice logs --since 15m --route 'r' --slower-than 4000ms", runbook_url: "docs/alerts.md#p50-p90-p95-p99"}}]
+        exp_alerts: [{exp_labels: {severity: ticket, rule: p99, route: r}, exp_annotations: {summary: "route r takes 9.95s at p99", command: "sluice logs --since 15m --route 'r' --slower-than 4000ms", runbook_url: "docs/alerts.md#p50-p90-p95-p99"}}]
       - {eval_time: 40m, alertname: SluiceSlowResponses, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceOverheadHigh
-        exp_alerts: [{exp_labels: {severity: ticket}, exp_annotations: {summary: "sluice adds 9.95ms at p99"}}]
+        exp_alerts: [{exp_labels: {severity: ticket}, exp_annotations: {summary: "sluice adds 9.95ms to requests at p99", command: "sluice top --window 5m"}}]
       - {eval_time: 40m, alertname: SluiceOverheadHigh, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceAuthFailures
-        exp_alerts: [{exp_labels: {severity: ticket, rule: auth_failures}, exp_annotations: {summary: "50% of the requests have credentials that are rejected", command: "sluice logs --since 15m --status 401", runbook_url: "docs/alerts.md#auth_failures"}}]
+        exp_alerts: [{exp_labels: {severity: ticket, rule: auth_failures}, exp_annotations: {summary: "50% of the requests are rejected with 401", command: "sluice logs --since 15m --status 401", runbook_url: "docs/alerts.md#auth_failures"}}]
       - {eval_time: 40m, alertname: SluiceAuthFailures, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceTenantErrors
-        exp_alerts: [{exp_labels: {severity: ticket, rule: tenant_errors, tenant: p, route: r}, exp_annotations: {summary: "50% of the responses of r to p are 5xx", command: "sluice logs --since 15m --tenant 'p' --route 'r' --status 5xx", runbook_url: "docs/alerts.md#error_rate"}}]
+        exp_alerts: [{exp_labels: {severity: ticket, rule: tenant_errors, tenant: p, route: r}, exp_annotations: {summary: "tenant p is affected: route r fails with 5xx for 50% of its requests", command: "sluice logs --since 15m --tenant 'p' --route 'r' --status 5xx", runbook_url: "docs/alerts.md#error_rate"}}]
       - eval_time: 5m
         alertname: SluiceCredentialBanned
-        exp_alerts: [{exp_labels: {severity: ticket, rule: credential_banned, about: key=k1}, exp_annotations: {summary: "the detector banned the credential key=k1: it is rejected on all routes", command: "sluice ban lift --last 15m", runbook_url: "docs/alerts.md#credential_banned"}}]
+        exp_alerts: [{exp_labels: {severity: ticket, rule: credential_banned, about: key=k1}, exp_annotations: {summary: "the detector banned the credential key=k1: it is rejected on all routes", command: "sluice ban list --source detector", runbook_url: "docs/alerts.md#credential_banned"}}]
       - {eval_time: 40m, alertname: SluiceCredentialBanned, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceMemoryFilling
-        exp_alerts: [{exp_labels: {severity: page, rule: memory, instance: "1"}, exp_annotations: {summary: "1 uses 95% of its memory", command: "sluice status", runbook_url: "docs/alerts.md#memory"}}]
+        exp_alerts: [{exp_labels: {severity: page, rule: memory, instance: "1"}, exp_annotations: {summary: "node 1 uses 95% of its memory", command: "sluice status", runbook_url: "docs/alerts.md#memory"}}]
       - {eval_time: 40m, alertname: SluiceMemoryFilling, exp_alerts: []}
       - eval_time: 18m
         alertname: SluiceLimitViolations
-        exp_alerts: [{exp_labels: {severity: info, rule: limit_violations, tenant: p}, exp_annotations: {summary: "50% of the requests of p are over a limit", command: "sluice tenant get 'p'", runbook_url: "docs/alerts.md#limit_violations"}}]
+        exp_alerts: [{exp_labels: {severity: info, rule: limit_violations, tenant: p}, exp_annotations: {summary: "50% of the requests of tenant p exceed a rate limit (429)", command: "sluice tenant get 'p'", runbook_url: "docs/alerts.md#limit_violations"}}]
       - {eval_time: 40m, alertname: SluiceLimitViolations, exp_alerts: []}
       - eval_time: 70m
         alertname: SluiceCertificateExpiring
@@ -106,11 +106,11 @@ tests:
       - {eval_time: 77m, alertname: SluiceCertificateExpiring, exp_alerts: []}
       - eval_time: 10m
         alertname: SluiceRedisDown
-        exp_alerts: [{exp_labels: {severity: ticket, rule: redis_down}, exp_annotations: {summary: "Redis does not answer 2 nodes", command: "sluice status --verbose", runbook_url: "docs/alerts.md#redis_down"}}]
+        exp_alerts: [{exp_labels: {severity: ticket, rule: redis_down}, exp_annotations: {summary: "2 of the nodes cannot use Redis", command: "sluice status --verbose", runbook_url: "docs/alerts.md#redis_down"}}]
       - {eval_time: 25m, alertname: SluiceRedisDown, exp_alerts: []}
       - eval_time: 10m
         alertname: SluiceStoreDown
-        exp_alerts: [{exp_labels: {severity: ticket, rule: store_down, engine: postgres}, exp_annotations: {summary: "the database (postgres) does not answer 1 nodes", command: "sluice status", runbook_url: "docs/alerts.md#store_down"}}]
+        exp_alerts: [{exp_labels: {severity: ticket, rule: store_down, engine: postgres}, exp_annotations: {summary: "1 of the nodes cannot use the database (postgres), so changes are rejected there", command: "sluice status", runbook_url: "docs/alerts.md#store_down"}}]
       - {eval_time: 25m, alertname: SluiceStoreDown, exp_alerts: []}
       - eval_time: 20m
         alertname: SluiceDiskFilling
@@ -118,11 +118,11 @@ tests:
       - {eval_time: 40m, alertname: SluiceDiskFilling, exp_alerts: []}
       - eval_time: 10m
         alertname: SluiceNoUpstream
-        exp_alerts: [{exp_labels: {severity: page, service: s}, exp_annotations: {summary: "no upstream of s is available"}}]
+        exp_alerts: [{exp_labels: {severity: page, service: s}, exp_annotations: {summary: "no upstream of service s is available", command: "sluice logs --since 15m --status '>=502'"}}]
       - {eval_time: 25m, alertname: SluiceNoUpstream, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceRedisSlow
-        exp_alerts: [{exp_labels: {severity: ticket}, exp_annotations: {summary: "Redis takes 49.7ms at p99"}}]
+        exp_alerts: [{exp_labels: {severity: ticket}, exp_annotations: {summary: "Redis takes 49.7ms at p99", command: "sluice status --verbose"}}]
       - {eval_time: 40m, alertname: SluiceRedisSlow, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceConfigDrift
@@ -130,7 +130,7 @@ tests:
       - {eval_time: 40m, alertname: SluiceConfigDrift, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceLogsDropped
-        exp_alerts: [{exp_labels: {severity: ticket, rule: logs_dropped, sink: access}, exp_annotations: {summary: "access drops lines", command: "sluice status", runbook_url: "docs/alerts.md#logs_dropped"}}]
+        exp_alerts: [{exp_labels: {severity: ticket, rule: logs_dropped, sink: access}, exp_annotations: {summary: "the log access drops lines", command: "sluice status", runbook_url: "docs/alerts.md#logs_dropped"}}]
       - {eval_time: 40m, alertname: SluiceLogsDropped, exp_alerts: []}
   # A node of 0.6.0 has only the time at which its certificate expires.
   - interval: 1m

@@ -16,3 +16,16 @@ tests:
       - eval_time: 52h
         alertname: SluiceTrafficLow
         exp_alerts: [{exp_labels: {severity: ticket, rule: traffic_low}, exp_annotations: {summary: "traffic is 10% of what is usual at this hour", command: "sluice top --window 5m", runbook_url: "docs/alerts.md#traffic"}}]
+  # Ten hours with responses below 0.1 s, and then between 1 s and 2 s: p95 rises from 0.095 s to 1.95 s.
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_request_seconds_bucket{route="r",le="0.1"}', values: '0+60x600 36000x20'}
+      - {series: 'sluice_request_seconds_bucket{route="r",le="1"}', values: '0+60x600 36000x20'}
+      - {series: 'sluice_request_seconds_bucket{route="r",le="2"}', values: '0+60x620'}
+      - {series: 'sluice_request_seconds_bucket{route="r",le="+Inf"}', values: '0+60x620'}
+      - {series: 'sluice_request_seconds_count{route="r"}', values: '0+60x620'}
+    alert_rule_test:
+      - {eval_time: 10h, alertname: SluiceLatencyRise, exp_alerts: []}
+      - eval_time: 10h10m # the past has five slow minutes by now
+        alertname: SluiceLatencyRise
+        exp_alerts: [{exp_labels: {severity: ticket, rule: latency_rise, route: r}, exp_annotations: {summary: "route r takes at least 20.36 times as long as usual at p95", command: "sluice logs --since 15m --route 'r' --slower-than 80ms", runbook_url: "docs/alerts.md#latency_rise"}}]

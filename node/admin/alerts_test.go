@@ -53,7 +53,7 @@ func TestAlertsAreListedAndSilenced(t *testing.T) {
 	token := "Bearer oidc-operator"
 	for path, want := range map[string]string{
 		"/api/v1/alerts": `"rule": "disk"`,
-		"/api/v1/alerts?state=active&sort=-since": `"summary": "the disk of / on gw-1 is 95.0% full"`,
+		"/api/v1/alerts?state=active&sort=-since": `"summary": "the disk of / on gw-1 is 95% full"`,
 		"/api/v1/alerts/rules":                    `"source": "file"`,
 	} {
 		if w := ask(t, s, "GET", path, token); w.Code != 200 || !strings.Contains(w.Body.String(), want) {

@@ -56,8 +56,8 @@ func serviceOf(a *Alert, services map[string]string) string {
 	return cmp.Or(a.Labels["service"], services[a.Labels["route"]])
 }
 
-// fewTenants is the largest number of failing tenants for which the tenants are the cause, and not the
-// operation.
+// fewTenants is the largest number of failing tenants whose alerts are sent beside that of the operation. They never
+// explain it, because it may also fail for tenants who stay below their thresholds.
 const fewTenants = 2
 
 // causes reports whether b explains a.
@@ -73,10 +73,8 @@ func causes(b, a *Alert, services map[string]string, tenants map[string]int) boo
 		}
 		ofTenant, ofOperation := a.Labels["tenant"] != "", a.Labels["operation"] != ""
 		switch {
-		case b.Kind != ErrorRate, !ofTenant && !ofOperation:
+		case b.Kind != ErrorRate, !ofTenant && !ofOperation, b.Labels["tenant"] != "":
 			return false
-		case b.Labels["tenant"] != "":
-			return ofOperation && tenants[service] <= fewTenants
 		case b.Labels["operation"] != "":
 			return ofTenant && tenants[service] > fewTenants
 		}

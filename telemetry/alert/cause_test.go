@@ -31,6 +31,7 @@ func TestOneCauseGivesOneMessage(t *testing.T) {
 		b.Fired = time.Time{}.Add(2 * causeWithin)
 		return &b
 	}
+	rare := alertOf("error_rise", ErrorRise, "ticket", "service", "items", "operation", "GET /items/{id}")
 	payments := alertOf("error_rate", ErrorRate, "page", "route", "/pay")
 	for name, c := range map[string]struct {
 		alerts   []*Alert
@@ -38,7 +39,9 @@ func TestOneCauseGivesOneMessage(t *testing.T) {
 	}{
 		"a dead service":             {[]*Alert{route, operation, tenant("a"), tenant("b"), tenant("c"), upstream, payments}, "error_rate upstream_down"},
 		"one operation for all":      {[]*Alert{operation, tenant("a"), tenant("b"), tenant("c")}, "operation_errors"},
-		"one operation for one":      {[]*Alert{operation, tenant("a")}, "tenant_errors"},
+		"one operation for one":      {[]*Alert{operation, tenant("a")}, "operation_errors tenant_errors"},
+		"a rare operation":           {[]*Alert{rare, tenant("a")}, "error_rise tenant_errors"},
+		"a rare one, a small tenant": {[]*Alert{rare, alertOf("error_rise", ErrorRise, "ticket", "tenant", "a", "route", "/items/*")}, "error_rise error_rise"},
 		"a route":                    {[]*Alert{route, operation, tenant("a")}, "error_rate"},
 		"a bad configuration":        {[]*Alert{alertOf("client_errors", ClientErrors, "ticket"), alertOf("limits_alone", LimitsAlone, "ticket")}, "client_errors limits_alone"},
 		"guessed passwords":          {[]*Alert{alertOf("auth_rise", AuthRise, "ticket"), alertOf("auth_failures", AuthFailures, "ticket")}, "auth_rise"},
@@ -90,7 +93,7 @@ func TestCommandsAreSafeToPaste(t *testing.T) {
 	for want, a := range map[string]Alert{
 		`sluice logs --since 15m --route '/api/*' --status 5xx`:                         {Kind: ErrorRate, Labels: map[string]string{"route": "/api/*"}},
 		`sluice logs --since 15m --tenant acme --route /a --status 5xx`:                 {Kind: ErrorRate, Labels: map[string]string{"tenant": "acme", "route": "/a"}},
-		`sluice logs --since 15m --grep /items/ --status 5xx`:                           {Kind: ErrorRate, Labels: map[string]string{"operation": "GET /items/{id}"}},
+		`sluice logs --since 15m --operation 'GET /items/{id}' --status 5xx`:            {Kind: ErrorRate, Labels: map[string]string{"operation": "GET /items/{id}"}},
 		`sluice tenant get 'a'\''; rm -rf / #'`:                                         {Kind: LimitViolations, Labels: map[string]string{"tenant": "a'; rm -rf / #"}},
 		`sluice tenant get -- --help`:                                                   {Kind: LimitViolations, Labels: map[string]string{"tenant": "--help"}},
 		`sluice logs --since 15m --route /search --slower-than 1200ms`:                  {Kind: P99, Value: 1.5, Labels: map[string]string{"route": "/search"}},

@@ -159,10 +159,11 @@ func (e *Evaluator) notification(
 		Version: 1, Status: "resolved", Rule: all[0].alert.Rule, Node: e.o.Node, Time: now,
 		id: r.messageID(all), until: now.Add(3*r.repeat(c) + c.Interval),
 	}
+	found := e.allEvidence()
 	add := func(alerts []*Alert) {
 		byLabels := func(a, b *Alert) int { return strings.Compare(labelsText(a.Labels), labelsText(b.Labels)) }
 		for _, a := range slices.SortedFunc(slices.Values(alerts), byLabels) {
-			n.Alerts = append(n.Alerts, e.view(c, a, silences))
+			n.Alerts = append(n.Alerts, e.view(c, a, silences, found))
 		}
 	}
 	var ended []*Alert

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -30,6 +31,7 @@ const (
 	alertKind    = "alert"
 	notifiedKind = "alert-told" // key: that of the receiver, "/", that of the alert
 	silenceKind  = "alert-silence"
+	evidenceKind = "alert-evidence"
 	baselineKind = "alert-baseline" // key: the hour; "alert-usual" of 0.5.0 includes health checks
 )
 
@@ -46,6 +48,9 @@ type Options struct {
 	// HourRate returns the requests per second in the hour that began then; false when they are not
 	// completely known.
 	HourRate func(ctx context.Context, began time.Time) (float64, bool)
+
+	// SearchLog returns the newest lines of the cluster's access log that meet conditions of the admin API. It may be nil.
+	SearchLog func(ctx context.Context, conditions url.Values, limit int) ([]json.RawMessage, error)
 
 	Node string           // this node's name, for receivers
 	Now  func() time.Time // Default: time.Now
@@ -146,6 +151,7 @@ func (e *Evaluator) evaluate(ctx context.Context, c *Config) {
 	for id, a := range next {
 		e.write(id, known[id], a, now, c)
 	}
+	e.gatherEvidence(ctx, next, now)
 	if truncated != "" && !e.truncated {
 		e.o.Log.Warn("a rule has too many alerts; only the worst are kept", "rule", truncated, "most", maxPerRule)
 	}
@@ -202,10 +208,12 @@ type View struct {
 	Runbook   string `json:"runbook,omitempty"` // the section of the manual
 	URL       string `json:"url,omitempty"`     // the page of the admin UI with more details
 	Silenced  bool   `json:"silenced"`
+
+	isScan bool
 }
 
 // view adds what is not stored with the alert.
-func (e *Evaluator) view(c *Config, a *Alert, silences []Silence) View {
+func (e *Evaluator) view(c *Config, a *Alert, silences []Silence, found map[string]*evidence) View {
 	s := View{
 		Alert: *a, Summary: a.Summary(), Command: a.Command(), Runbook: a.Runbook(), URL: c.pageURL(a),
 		Silenced: matched(silences, a),
@@ -213,10 +221,11 @@ func (e *Evaluator) view(c *Config, a *Alert, silences []Silence) View {
 	if i := slices.IndexFunc(c.Rules, func(r Rule) bool { return r.Name == a.Rule }); i >= 0 {
 		s.Condition = c.Rules[i].Text
 	}
+	if ev := found[a.evidenceKey()]; ev != nil && a.isFiring() {
+		ev.addTo(&s)
+	}
 	if a.isOpen() {
-		if who := e.outliers.Load().of(a, c.Services); who != "" {
-			s.Summary += "; " + who
-		}
+		s.Summary = clauses(s.Summary, e.outliers.Load().of(a, c.Services))
 	}
 	return s
 }
@@ -224,9 +233,10 @@ func (e *Evaluator) view(c *Config, a *Alert, silences []Silence) View {
 // List returns the alerts of the cluster, sorted by rule and age.
 func (e *Evaluator) List() []View {
 	c, silences := e.config.Load(), e.Silences()
+	found := e.allEvidence()
 	list := []View{}
 	for _, a := range decode[Alert](e.o.Replicated.All(alertKind)) {
-		list = append(list, e.view(c, a, silences))
+		list = append(list, e.view(c, a, silences, found))
 	}
 	slices.SortFunc(list, func(a, b View) int {
 		return cmp.Or(strings.Compare(a.Rule, b.Rule), a.Since.Compare(b.Since), strings.Compare(a.ID, b.ID))

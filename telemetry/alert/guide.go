@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/url"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -27,6 +28,7 @@ var guides = map[string]guide{
 	P90:              {page: "requests"},
 	P95:              {page: "requests"},
 	P99:              {page: "requests"},
+	LatencyRise:      {page: "requests"},
 	Traffic:          {command: "sluice top --window 5m"},
 	AuthFailures:     {page: "security?kind=auth", status: "401"},
 	AuthRise:         {page: "security?kind=auth", status: "401"},
@@ -37,7 +39,7 @@ var guides = map[string]guide{
 	Bypass:           {command: "sluice tenant bypass list"},
 	Attacks:          {page: "security?kind=attack", command: "sluice logs security --since 15m"},
 	Bans:             {page: "security?kind=ban", command: "sluice ban list --source detector"},
-	CredentialBanned: {page: "security?kind=ban", command: "sluice ban lift --last 15m"},
+	CredentialBanned: {page: "security?kind=ban", command: "sluice ban list --source detector"},
 	UpstreamDown:     {page: "routes", status: ">=502"},
 	DomainGivenUp:    {page: "domains?status=given_up", command: "sluice tenant domain list --status given_up"},
 	NodeLost:         {page: "cluster", command: "sluice status"},
@@ -68,16 +70,13 @@ func (a *Alert) Page() string {
 	page, filter, _ := strings.Cut(cmp.Or(guides[a.Kind].page, "alerts"), "?")
 	q := must.Get(url.ParseQuery(filter))
 	q.Set("since", since.Add(-pageLead).UTC().Format(time.RFC3339))
-	for _, label := range []string{"tenant", "route"} {
+	for _, label := range filterLabels {
 		if v := a.filter(label); v != "" {
 			q.Set(label, v)
 		}
 	}
-	if a.Kind == LatencyRise {
-		page = "" // the overview has the endpoints of all routes
-		if route := a.filter("route"); route != "" {
-			page = "routes/" + url.PathEscape(route)
-		}
+	if a.isAboutLatency() {
+		q.Set("slower_than", strconv.Itoa(a.slowMS()))
 	}
 	return "/ui/" + page + "?" + q.Encode()
 }
@@ -104,19 +103,14 @@ func (a *Alert) Runbook() string {
 // Command returns the command that helps to find the cause, or "".
 func (a *Alert) Command() string {
 	logs := "sluice logs --since 15m"
-	for _, label := range []string{"tenant", "route"} {
+	for _, label := range filterLabels {
 		if v := a.filter(label); v != "" {
 			logs += " --" + label + " " + shellQuoted(v)
 		}
 	}
-	if path := pathOf(a.Labels["operation"]); path != "" {
-		logs += " --grep " + shellQuoted(regexp.QuoteMeta(path))
-	}
 	switch g := guides[a.Kind]; {
-	case quantiles[a.Kind] > 0:
-		return fmt.Sprintf("%s --slower-than %dms", logs, int(a.Value*800)) // includes requests that are nearly as slow
-	case a.Kind == LatencyRise:
-		return fmt.Sprintf("%s --slower-than %dms", logs, int(a.Value*usualLevel(a.Kind, a.Usual)*800))
+	case a.isAboutLatency():
+		return fmt.Sprintf("%s --slower-than %dms", logs, a.slowMS())
 	case a.Kind == Disk:
 		return "df -h " + argument(a.Labels["path"])
 	case g.status == "429" && a.filter("tenant") != "":
@@ -128,15 +122,31 @@ func (a *Alert) Command() string {
 	}
 }
 
+func (a *Alert) isAboutLatency() bool { return a.Kind == LatencyRise || quantiles[a.Kind] > 0 }
+
+// slowMS returns the duration from which requests belong to an alert about latency. It includes those that are nearly
+// as slow as its percentile.
+func (a *Alert) slowMS() int {
+	if a.Kind == LatencyRise {
+		return int(a.Value * usualLevel(a.Kind, a.Usual) * 800)
+	}
+	return int(a.Value * 800)
+}
+
+// filterLabels are the labels that are also conditions of a search in the access log.
+var filterLabels = []string{"tenant", "route", "operation"}
+
 // noRoute is the label of requests that no route matched. It cannot be used as a filter.
 const noRoute = "none"
 
 // filter returns the value of a label if requests can be filtered by it, else "".
 func (a *Alert) filter(label string) string {
-	if v := a.Labels[label]; v != noRoute {
-		return v
+	v := a.Labels[label]
+	mayBeCut := len(v) >= maxLabel
+	if v == noRoute || mayBeCut {
+		return ""
 	}
-	return ""
+	return v
 }
 
 var shellSafe = regexp.MustCompile(`^[A-Za-z0-9_./:@%+=,-]+$`)
@@ -155,11 +165,4 @@ func argument(text string) string {
 		return "-- " + shellQuoted(text)
 	}
 	return shellQuoted(text)
-}
-
-// pathOf returns the fixed beginning of the path of an operation such as GET /items/{id}.
-func pathOf(operation string) string {
-	_, path, _ := strings.Cut(operation, " ")
-	path, _, _ = strings.Cut(path, "{")
-	return path
 }

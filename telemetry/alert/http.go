@@ -91,7 +91,7 @@ func (n *Notification) lines() (lines []string) {
 			return append(lines, fmt.Sprintf("and %d more", len(n.Alerts)-i))
 		}
 		a := &n.Alerts[i]
-		line := a.Summary + ", since " + a.Fired.UTC().Format(time.DateTime) + " UTC"
+		line := a.Summary + ", since " + a.began() + " UTC"
 		if a.Command != "" {
 			line += "\n   " + a.Command
 		}
@@ -99,7 +99,7 @@ func (n *Notification) lines() (lines []string) {
 			line += "\n   " + a.URL
 		}
 		if a.State == Resolved {
-			from, to := a.Fired.UTC().Format(time.DateTime), a.Ended.UTC().Format(time.DateTime)
+			from, to := a.began(), a.Ended.UTC().Format(time.DateTime)
 			line = "over: " + a.Summary + ", from " + from + " to " + to + " UTC"
 		}
 		lines = append(lines, line)

@@ -87,7 +87,7 @@ func sendOpsgenie(ctx context.Context, client *http.Client, address, key string,
 	body := object{"source": humanize.Shorten(e.node, 100)}
 	if e.opens {
 		body["alias"], body["message"] = e.incident, humanize.Shorten(e.Summary, 130)
-		body["description"] = strings.TrimSpace(e.Summary + "\n" + e.Command + "\n" + e.URL)
+		body["description"] = strings.TrimSpace(e.Summary + ", since " + e.began() + " UTC\n" + e.Command + "\n" + e.URL)
 		body["priority"] = map[string]string{"page": "P1", "ticket": "P3", "info": "P5"}[e.Severity]
 		body["tags"], body["details"] = []string{"sluice", humanize.Shorten(e.Rule, 50)}, e.details()
 	} else {

@@ -7,14 +7,18 @@ import (
 	"strings"
 )
 
-// outliers are the nodes and upstreams with the most errors, and the most active attackers, by the kind of their
+// outliers are the upstreams with the most errors, and the most active attackers, by the kind of their
 // signal. The worst come first.
 type outliers map[string][]Signal
+
+// leastRejected is how many rejected credentials make an outlier. A customer with a revoked key has one on each node.
+const leastRejected = 5
 
 func newOutliers(signals []Signal) *outliers {
 	c := outliers{}
 	for _, s := range signals {
-		if s.Value > 0 {
+		isSlip := (s.Kind == NetworkGuesses || s.Kind == AgentGuesses) && s.Value < leastRejected
+		if s.Value > 0 && !isSlip {
 			c[s.Kind] = append(c[s.Kind], s)
 		}
 	}
@@ -50,18 +54,15 @@ func (o *outliers) of(a *Alert, services map[string]string) string {
 				break
 			}
 		}
-		if nodes := (*o)[NodeErrors]; len(nodes) > 0 {
-			parts = append(parts, fmt.Sprintf("most 5xx at node %s", nodes[0].Labels["node"]))
-		}
 	case AuthFailures, AuthRise, Attacks, Bans:
 		if who := o.worst(AddressAttacks, "address", "%s", 3); who != "" && (a.Kind == Attacks || a.Kind == Bans) {
 			parts = append(parts, "attacks come from "+who)
 		}
 		if who := o.worst(NetworkGuesses, "network", "%s", 5); who != "" {
-			parts = append(parts, "credentials are guessed from "+who)
+			parts = append(parts, "rejected credentials come from "+who)
 		}
 		if who := o.worst(AgentGuesses, "agent", "%q", 2); who != "" {
-			parts = append(parts, "programs that guess: "+who)
+			parts = append(parts, "their user agents are "+who)
 		}
 	}
 	return strings.Join(parts, "; ")

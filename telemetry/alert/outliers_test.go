@@ -4,8 +4,7 @@ import "testing"
 
 func TestAnAlertNamesOutliers(t *testing.T) {
 	c := newOutliers([]Signal{
-		{Kind: NodeErrors, Labels: map[string]string{"node": "gw-1"}, Value: 2},
-		{Kind: NodeErrors, Labels: map[string]string{"node": "gw-2"}, Value: 90},
+		{Kind: "node_errors", Labels: map[string]string{"node": "gw-2"}, Value: 90}, // from 0.8.0
 		{Kind: UpstreamErrors, Labels: map[string]string{"service": "pay", "upstream": "http://p"}, Value: 500},
 		{Kind: UpstreamErrors, Labels: map[string]string{"service": "items", "upstream": "http://i"}, Value: 40},
 		{Kind: AddressAttacks, Labels: map[string]string{"address": "203.0.113.7"}, Value: 0},
@@ -16,9 +15,9 @@ func TestAnAlertNamesOutliers(t *testing.T) {
 	})
 	services := map[string]string{"/items/*": "items"}
 	for want, a := range map[string]*Alert{
-		"upstream http://i failed 40 times within a minute; most 5xx at node gw-2":                                                 {Kind: ErrorRate, Labels: map[string]string{"route": "/items/*"}},
-		`credentials are guessed from 198.51.100.0/24 (90); programs that guess: "hydra" (90)`:                                     {Kind: AuthFailures},
-		`attacks come from 203.0.113.8 (12); credentials are guessed from 198.51.100.0/24 (90); programs that guess: "hydra" (90)`: {Kind: Attacks},
+		"upstream http://i failed 40 times within a minute":                                                                           {Kind: ErrorRate, Labels: map[string]string{"route": "/items/*"}},
+		`rejected credentials come from 198.51.100.0/24 (90); their user agents are "hydra" (90)`:                                     {Kind: AuthFailures},
+		`attacks come from 203.0.113.8 (12); rejected credentials come from 198.51.100.0/24 (90); their user agents are "hydra" (90)`: {Kind: Attacks},
 		"": {Kind: ClientErrors},
 	} {
 		if got := c.of(a, services); got != want {

@@ -15,6 +15,7 @@ func TestAnAlertLeadsToThePageThatShowsIt(t *testing.T) {
 		{Attacks, nil, "/ui/security?kind=attack&since=2026-11-26T02%3A46%3A10Z"},
 		{AuthRise, map[string]string{"route": "/login"}, "/ui/security?kind=auth&route=%2Flogin&since=2026-11-26T02%3A46%3A10Z"},
 		{ErrorRate, map[string]string{"tenant": "a&b=c", "route": noRoute}, "/ui/requests?since=2026-11-26T02%3A46%3A10Z&status=5xx&tenant=a%26b%3Dc"},
+		{ErrorRise, map[string]string{"operation": "GET /x"}, "/ui/requests?operation=GET+%2Fx&since=2026-11-26T02%3A46%3A10Z&status=5xx"},
 		{NodeLost, map[string]string{"node": "gw-3"}, "/ui/cluster?since=2026-11-26T02%3A46%3A10Z"},
 	} {
 		a := &Alert{Kind: c.kind, Labels: c.labels, Fired: fired, Since: fired.Add(time.Minute)}

@@ -174,7 +174,7 @@ func (r *Rule) rise(
 	expected := (bad(before) + 1) / float64(before.Requests()+100)
 	n, k := float64(short.Requests()), bad(short)
 	// The long period may have a fault that is over. The rule's period tells which of the two rates holds now.
-	lasts := evidence(k, n*bad(long)/float64(max(long.Requests(), 1)), n*expected)
+	lasts := logLikelihood(k, n*bad(long)/float64(max(long.Requests(), 1)), n*expected)
 	from := longPeriod
 	switch {
 	case isSignificant(k, n, expected):
@@ -221,9 +221,9 @@ func isSignificant(k, n, p float64) bool {
 	return math.Exp(-exponent) < chance
 }
 
-// evidence returns the logarithm of how much likelier k events are when risen are due than when usual are, by the
-// Poisson distribution.
-func evidence(k, risen, usual float64) float64 {
+// logLikelihood returns the logarithm of how much likelier k events are when risen are due than when usual are,
+// by the Poisson distribution.
+func logLikelihood(k, risen, usual float64) float64 {
 	if k == 0 || risen == 0 {
 		return usual - risen
 	}
@@ -231,13 +231,15 @@ func evidence(k, risen, usual float64) float64 {
 }
 
 // explainsRise reports whether b explains the rise a. An alert with a fixed bound comes before a rise. Of rises, the
-// one that names the fault best comes first: the tenant for errors, and the operation for durations.
+// one that names the fault best comes first: the tenant and the operation for errors, and the operation for durations.
 func explainsRise(b, a *Alert, services map[string]string) bool {
 	route, other := a.Labels["route"], b.Labels["route"]
 	tenant, others := a.Labels["tenant"], b.Labels["tenant"]
 	service := serviceOf(a, services)
 	switch {
 	case tenant != "" && others != "" && tenant != others:
+		return false
+	case others != "" && a.subject() == "operation": // see fewTenants
 		return false
 	case route != "" && other != "":
 		if route != other {

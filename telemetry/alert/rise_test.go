@@ -131,7 +131,7 @@ func TestARouteThatBecomesSlower(t *testing.T) {
 		p.expect(t, 40*time.Minute) // by now, most of its past is slow
 		for _, a := range p.List() {
 			if late := a.Began.Sub(began); a.Cause == "" && a.isOpen() && (late < 0 || late > time.Minute || a.Usual < .17 || a.Usual > .23 ||
-				!strings.HasPrefix(a.Summary, "p95 of ")) {
+				!strings.Contains(a.Summary, " at p95, usually ")) {
 				t.Errorf("%s, seen after %s", a.Summary, late)
 			}
 		}

@@ -33,8 +33,8 @@ const (
 
 	ErrorRise        = "error_rise"        // share of 5xx, as a multiple of that in the same series' past
 	LatencyRise      = "latency_rise"      // 95th percentile, likewise
-	ClientErrors     = "client_errors"     // share of 4xx except 401 and 429, minus that of the day before
-	AuthRise         = "auth_rise"         // share of 401, as a multiple of that of the day before
+	ClientErrors     = "client_errors"     // share of 4xx except 401 and 429, minus that of up to a day before
+	AuthRise         = "auth_rise"         // share of 401, as a multiple of that of up to a day before
 	Attacks          = "attacks"           // attackers found and their refused requests, per minute
 	Bans             = "bans"              // addresses that the detector banned within ten minutes
 	CredentialBanned = "credential_banned" // 1 for a credential that the detector has banned
@@ -51,10 +51,9 @@ const (
 	BillingID        = "billing_id"        // events of an export whose tenants have no billing id
 
 	// Signals without rules, which are used to find outliers.
-	NodeErrors     = "node_errors"     // responses of a node with 5xx within a minute
 	UpstreamErrors = "upstream_errors" // exchanges with an upstream that failed within a minute
 	AddressAttacks = "address_attacks" // recent attacks from one address
-	NetworkGuesses = "network_guesses" // recent guesses of credentials from one network
+	NetworkGuesses = "network_guesses" // credentials from one network that were rejected lately
 	AgentGuesses   = "agent_guesses"   // the same, by one program
 )
 

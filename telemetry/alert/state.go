@@ -3,14 +3,9 @@ package alert
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"math"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
-
-	"sluice/telemetry/usage"
 )
 
 // State is the state of an alert.
@@ -195,123 +190,6 @@ const budgetStep = 0.002
 
 // refresh is how often an alert is written whose state stays the same.
 const refresh = 30 * time.Second
-
-// Summary describes the alert in one sentence. What it concludes from requests, it says with the time that they cover.
-func (a *Alert) Summary() string {
-	if a.Seconds == 0 {
-		return a.finding()
-	}
-	covered := (time.Duration(a.Seconds) * time.Second).String()
-	return a.finding() + ", in " + strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(covered) + " of traffic"
-}
-
-func (a *Alert) finding() string {
-	of := ""
-	for _, label := range []string{"operation", "service", "route", "tenant"} {
-		if v := a.Labels[label]; v != "" {
-			of += " of " + label + " " + v
-		}
-	}
-	nodes := strconv.FormatFloat(a.Value, 'f', -1, 64) + " node"
-	if a.Value != 1 {
-		nodes += "s"
-	}
-	amount := perSecond(a.Value)
-	if a.Share {
-		amount = percent(a.Value)
-	}
-	switch a.Kind {
-	case ErrorRate:
-		return percent(a.Value) + " of the responses" + of + " are 5xx"
-	case P50, P90, P95, P99:
-		return a.Kind + of + " is " + duration(a.Value)
-	case ErrorRise:
-		now := percent(a.Value * usualLevel(a.Kind, a.Usual))
-		return now + " of the responses" + of + " are 5xx, usually " + percent(a.Usual)
-	case LatencyRise:
-		return "p95" + of + " is " + duration(a.Value*usualLevel(a.Kind, a.Usual)) + ", usually " + duration(a.Usual)
-	case Traffic:
-		return "traffic is " + percent(a.Value) + " of what is usual at this hour"
-	case AuthFailures:
-		return amount + " of the requests" + of + " have credentials that are rejected (401)"
-	case LimitViolations:
-		return amount + " of the requests" + of + " are over a limit (429)"
-	case UpstreamDown:
-		return fmt.Sprintf("%s of %s is down, as seen by %s", a.Labels["upstream"], a.Labels["service"], nodes)
-	case NodeLost:
-		return "node " + a.Labels["node"] + " is lost"
-	case RedisDown:
-		return "Redis does not answer " + nodes
-	case StoreDown:
-		return "the database (" + a.Labels["engine"] + ") does not answer " + nodes
-	case Certificate:
-		if a.Value <= 0 {
-			return "the certificate of " + a.Labels["name"] + " has expired"
-		}
-		return "the certificate of " + a.Labels["name"] + " expires in " + duration(a.Value)
-	case ACME:
-		return fmt.Sprintf("no certificate for %s by ACME; failed orders: %.0f", a.Labels["domain"], a.Value)
-	case Billing, BillingID:
-		reason := usage.WaitText(a.Labels["reason"])
-		return "the export " + a.Labels["export"] + " has not sent events, because " + reason
-	case DomainGivenUp:
-		return "the domain " + a.Labels["domain"] + " was given up, because it does not lead to the gateway"
-	case ClientErrors:
-		return fmt.Sprintf("the share of answers with 4xx rose by %.1f points against the day before", a.Value*100)
-	case AuthRise:
-		return fmt.Sprintf("credentials are rejected (401) %.0f times as often as in the day before", a.Value)
-	case Attacks:
-		return fmt.Sprintf("attackers are found or rejected %.0f times a minute", a.Value)
-	case Bans:
-		return fmt.Sprintf("the detector banned %.0f addresses within ten minutes", a.Value)
-	case CredentialBanned:
-		return "the detector banned the credential " + a.Labels["target"] + ": it is rejected on all routes"
-	case Bypass:
-		which := strings.TrimPrefix(a.Labels["bypass"], "of ")
-		return "rate limits have been bypassed for " + duration(a.Value) + " (bypass " + which + ")"
-	case Memory:
-		return fmt.Sprintf("%s uses %s of its memory", a.Labels["node"], percent(a.Value))
-	case OpenFiles:
-		return fmt.Sprintf("%s has %s of the files open that it may", a.Labels["node"], percent(a.Value))
-	case ConfigRefused:
-		return "the configuration was rejected by " + nodes + ", which go on with the one before"
-	case ConfigDrift:
-		return fmt.Sprintf("the nodes of version %s have %.0f different configurations", a.Labels["version"], a.Value+1)
-	case LogsDropped:
-		return fmt.Sprintf("%s drops lines of the log %s: %.0f within a minute", a.Labels["node"], a.Labels["log"], a.Value)
-	case LimitsAlone:
-		return nodes + " cannot reach the authority of limits: each admits its own share or, in the strict mode, nothing"
-	case Degraded:
-		return "the component " + a.Labels["what"] + " does not work as it should on " + nodes
-	case Budget:
-		size, unit, _ := strings.Cut(a.Labels["budget"], " ")
-		whole, _ := strconv.ParseFloat(size, 64) // a node wrote it
-		spent := strconv.FormatFloat(math.Round(a.Value*whole*1e6)/1e6, 'f', -1, 64)
-		return fmt.Sprintf("%s has spent %s of %s %s (limit %s)", a.Labels["tenant"], spent, size, unit, a.Labels["limit"])
-	case Disk:
-		return fmt.Sprintf("the disk of %s on %s is %s full", a.Labels["path"], a.Labels["node"], percent(a.Value))
-	}
-	return a.Rule
-}
-
-func percent(v float64) string   { return strconv.FormatFloat(v*100, 'f', 1, 64) + "%" }
-func perSecond(v float64) string { return strconv.FormatFloat(v, 'f', 1, 64) + "/s" }
-
-// duration formats seconds with at most two units.
-func duration(v float64) string {
-	d := time.Duration(v * float64(time.Second))
-	switch {
-	case d >= 48*time.Hour:
-		return strconv.Itoa(int(d/(24*time.Hour))) + "d"
-	case d >= time.Hour:
-		return strings.TrimSuffix(d.Round(time.Minute).String(), "0s")
-	case d >= time.Second:
-		return d.Round(10 * time.Millisecond).String()
-	case d >= 100*time.Millisecond:
-		return d.Round(time.Millisecond).String()
-	}
-	return d.Round(100 * time.Microsecond).String()
-}
 
 // Silence suppresses the notifications about matching alerts for a time.
 type Silence struct {

@@ -193,7 +193,7 @@ func TestAnAlertSaysHowMuchTimeItCovers(t *testing.T) {
 	}}
 	next := map[string]*Alert{}
 	rule.evaluate(measured, 0, nil, next, time.Now())
-	got, want := next[identify(rule.Name, nil)].Summary(), "30.0% of the requests are over a limit (429), in 9m of traffic"
+	got, want := next[identify(rule.Name, nil)].Summary(), "30% of the requests exceed a rate limit (429), measured over 9 min"
 	if got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -201,22 +201,23 @@ func TestAnAlertSaysHowMuchTimeItCovers(t *testing.T) {
 
 func TestSummariesSayWhatIsWrong(t *testing.T) {
 	for want, a := range map[string]Alert{
-		"12.5% of the responses of route /a are 5xx":                     {Kind: ErrorRate, Value: .125, Labels: map[string]string{"route": "/a"}},
-		"p99 of tenant t is 1.23s":                                       {Kind: P99, Value: 1.2345, Labels: map[string]string{"tenant": "t"}},
-		"traffic is 12.0% of what is usual at this hour":                 {Kind: Traffic, Value: .12},
-		"3.0/s of the requests have credentials that are rejected (401)": {Kind: AuthFailures, Value: 3},
-		"30.0% of the requests of tenant t are over a limit (429)":       {Kind: LimitViolations, Value: .3, Share: true, Labels: map[string]string{"tenant": "t"}},
-		"http://a:1 of items is down, as seen by 2 nodes":                {Kind: UpstreamDown, Value: 2, Labels: map[string]string{"service": "items", "upstream": "http://a:1"}},
-		"p99 is 2s, in 40s of traffic":                                   {Kind: P99, Value: 2, Seconds: 40},
-		"p99 is 2s, in 10m of traffic":                                   {Kind: P99, Value: 2, Seconds: 600},
-		"p99 is 2s, in 1h of traffic":                                    {Kind: P99, Value: 2, Seconds: 3600},
-		"node gw-2 is lost":                                              {Kind: NodeLost, Value: 1, Labels: map[string]string{"node": "gw-2"}},
-		"Redis does not answer 1 node":                                   {Kind: RedisDown, Value: 1},
-		"the database (postgres) does not answer 3 nodes":                {Kind: StoreDown, Value: 3, Labels: map[string]string{"engine": "postgres"}},
-		"the certificate of a.example expires in 6d":                     {Kind: Certificate, Value: 6.5 * 86400, Labels: map[string]string{"name": "a.example"}},
-		"no certificate for a.example by ACME; failed orders: 3":         {Kind: ACME, Value: 3, Labels: map[string]string{"domain": "a.example"}},
-		"the certificate of a.example has expired":                       {Kind: Certificate, Value: -1, Labels: map[string]string{"name": "a.example"}},
-		"the disk of /data on gw-1 is 91.0% full":                        {Kind: Disk, Value: .91, Labels: map[string]string{"node": "gw-1", "path": "/data"}},
+		"GET /x takes 2.6 s at p95, usually 48 ms":                                  {Kind: LatencyRise, Value: 51.1, Usual: .0482, Seconds: 60, Labels: map[string]string{"service": "items", "operation": "GET /x"}},
+		"route /a fails with 5xx for 12.5% of requests":                             {Kind: ErrorRate, Value: .125, Labels: map[string]string{"route": "/a"}},
+		"tenant t is affected: the API takes 1.2 s at p99":                          {Kind: P99, Value: 1.2345, Labels: map[string]string{"tenant": "t"}},
+		"traffic is 12% of what is usual at this hour":                              {Kind: Traffic, Value: .12},
+		"3.0 requests a second are rejected with 401":                               {Kind: AuthFailures, Value: 3},
+		"30% of the requests of tenant t exceed a rate limit (429)":                 {Kind: LimitViolations, Value: .3, Share: true, Labels: map[string]string{"tenant": "t"}},
+		"upstream http://a:1 of service items is down for 2 nodes":                  {Kind: UpstreamDown, Value: 2, Labels: map[string]string{"service": "items", "upstream": "http://a:1"}},
+		"the API takes 2 s at p99, measured over 40 s":                              {Kind: P99, Value: 2, Seconds: 40},
+		"the API takes 2 s at p99, measured over 10 min":                            {Kind: P99, Value: 2, Seconds: 600},
+		"the API takes 2 s at p99, measured over 1 h":                               {Kind: P99, Value: 2, Seconds: 3600},
+		"node gw-2 is down or unreachable":                                          {Kind: NodeLost, Value: 1, Labels: map[string]string{"node": "gw-2"}},
+		"1 node cannot use Redis":                                                   {Kind: RedisDown, Value: 1},
+		"3 nodes cannot use the database (postgres), so changes are rejected there": {Kind: StoreDown, Value: 3, Labels: map[string]string{"engine": "postgres"}},
+		"the certificate of a.example expires in 6 days":                            {Kind: Certificate, Value: 6.5 * 86400, Labels: map[string]string{"name": "a.example"}},
+		"the ACME order of a certificate for a.example has failed 3 times":          {Kind: ACME, Value: 3, Labels: map[string]string{"domain": "a.example"}},
+		"the certificate of a.example has expired":                                  {Kind: Certificate, Value: -1, Labels: map[string]string{"name": "a.example"}},
+		"the disk of /data on gw-1 is 91% full":                                     {Kind: Disk, Value: .91, Labels: map[string]string{"node": "gw-1", "path": "/data"}},
 	} {
 		if got := a.Summary(); got != want {
 			t.Errorf("%s, want %s", got, want)

@@ -16,7 +16,7 @@ var titles = map[string]string{
 	AuthRise:         "Invalid credentials are rising",
 	LimitViolations:  "Rate limit exceeded",
 	Bypass:           "Rate limits are still bypassed",
-	Attacks:          "Under attack",
+	Attacks:          "Attacks are being stopped",
 	Bans:             "Many automatic bans",
 	CredentialBanned: "Credential banned",
 	UpstreamDown:     "Upstream down",
@@ -54,4 +54,12 @@ func (a *Alert) Title() string {
 		return "Budget running out"
 	}
 	return cmp.Or(titles[a.Kind], a.Rule) // a node of a later version may know more kinds
+}
+
+// Title is that of the alert, unless the access log tells more.
+func (v *View) Title() string {
+	if v.isScan {
+		return "Likely scan"
+	}
+	return v.Alert.Title()
 }

@@ -164,7 +164,7 @@ func TestHealthChecksDoNotHideAnOutage(t *testing.T) {
 		t.Errorf("%d lines, and %d without health checks", all, without)
 	}
 	testkit.Eventually(t, testkit.Timeout, func() error {
-		return expect.Contains(c.cli(g, "alert", "list"), "87.5% of the requests have credentials that are rejected")
+		return expect.Contains(c.cli(g, "alert", "list"), "87.5% of the requests are rejected with 401")
 	})
 	if out := c.cli(g, "top", "--once", "--window", "10m"); strings.Contains(out, "\nnone ") || !strings.Contains(out, "\napi ") {
 		t.Errorf("top shows health checks:\n%s", out)

@@ -358,7 +358,7 @@ func TestEachAlertFiresAndEnds(t *testing.T) {
 		return nil
 	})
 	for node := range a.nodes {
-		if out := a.cli(node, "alerts", "list"); !strings.Contains(out, "redis_down") || !strings.Contains(out, "does not answer 2 nodes") || !strings.Contains(out, "(429)") {
+		if out := a.cli(node, "alerts", "list"); !strings.Contains(out, "redis_down") || !strings.Contains(out, "2 nodes cannot use Redis") || !strings.Contains(out, "(429)") {
 			t.Errorf("node %d lists:\n%s", node+1, out)
 		}
 	}

@@ -23,12 +23,10 @@ import (
 var (
 	durations = regexp.MustCompile(`\b(for:?|keep_firing_for:) (\d+)m\b`)
 	windows   = strings.NewReplacer("[5m]", "[5s]", "offset 5m", "offset 1m", "interval: 1m", "interval: 1s")
-	// A busy machine doubles latencies by itself, so latency_rise needs a factor of 20.
-	tolerance = strings.NewReplacer("> 200% for 3m until < 150%", "> 2000% for 3m until < 1500%", ", 0.05) > 2\n", ", 0.05) > 20\n")
 )
 
 func shortenTimes(rules string) string {
-	return durations.ReplaceAllStringFunc(tolerance.Replace(rules), func(text string) string {
+	return durations.ReplaceAllStringFunc(rules, func(text string) string {
 		m := durations.FindStringSubmatch(text)
 		minutes, _ := strconv.Atoi(m[2]) // the expression takes digits alone
 		return fmt.Sprintf("%s %ds", m[1], min(minutes, 3))
@@ -44,13 +42,16 @@ func defaultRules() string {
 		if _, err := conf.ParseAlertRule(name, soon); err == nil { // the rule is about requests
 			rule = soon
 		}
+		if name == "latency_rise" { // a busy machine raises it, so package node tests it in simulated time
+			rule = conf.AlertOff
+		}
 		fmt.Fprintf(&b, "    %s: %q\n", name, rule)
 	}
 	return b.String()
 }
 
 // slowRules matches the rules that a busy machine would trigger.
-var slowRules = regexp.MustCompile(`(?s)      - alert: (SluiceOverheadHigh|SluiceRedisSlow)\n.*?\n(      - alert|\z)`)
+var slowRules = regexp.MustCompile(`(?s)      - alert: (SluiceOverheadHigh|SluiceRedisSlow|SluiceLatencyRise)\n.*?\n(      - alert|\z)`)
 
 // startMonitoring starts an Alertmanager, and a Prometheus that scrapes the nodes, with the shipped configurations.
 func (n *incidentCluster) startMonitoring() {
@@ -99,9 +100,6 @@ func (n *incidentCluster) startMonitoring() {
 // page is an alert in the Alertmanager.
 type page struct{ Labels, Annotations map[string]string }
 
-// isOfSlowRoute reports whether p is about the route that an incident makes slower.
-func (p page) isOfSlowRoute() bool { return p.Labels["route"] == "reports" }
-
 // pages returns the alerts that would call a person, separately for sluice and Prometheus. Their keys are the names
 // of sluice's rules, or the name of the alert if only Prometheus has it.
 func (n *incidentCluster) pages() (own, prometheus map[string]page, err error) {
@@ -113,10 +111,7 @@ func (n *incidentCluster) pages() (own, prometheus map[string]page, err error) {
 	var all []page
 	own, prometheus = map[string]page{}, map[string]page{}
 	err = json.NewDecoder(resp.Body).Decode(&all)
-	// The last alert of a rule is kept. On a busy machine, other routes get slower along with that of the incident.
-	others := slices.DeleteFunc(slices.Clone(all), page.isOfSlowRoute)
-	ofSlowRoute := slices.DeleteFunc(all, func(p page) bool { return !p.isOfSlowRoute() })
-	for _, p := range slices.Concat(others, ofSlowRoute) {
+	for _, p := range all {
 		switch name := p.Labels["alertname"]; {
 		case p.Labels["rule"] != "":
 			prometheus[p.Labels["rule"]] = p
@@ -148,9 +143,6 @@ func (n *incidentCluster) awaitPages(t *testing.T, rules ...string) (own, promet
 		a, b := slices.Sorted(maps.Keys(own)), slices.Sorted(maps.Keys(prometheus))
 		if !slices.Equal(a, rules) || !slices.Equal(b, rules) {
 			return fmt.Errorf("sluice has alerts of %v, Prometheus of %v, want %v", a, b, rules)
-		}
-		if p, ok := prometheus["latency_rise"]; ok && !p.isOfSlowRoute() {
-			return fmt.Errorf("the slower route has no alert yet, only %v", p.Labels)
 		}
 		return nil
 	})

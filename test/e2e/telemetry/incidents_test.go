@@ -48,7 +48,6 @@ services: {app: {upstreams: ["{{.Upstream}}"]}, books: {upstreams: ["{{.Upstream
 routes:
   - {name: orders, path: {{.Orders}}, service: app}
   - {name: search, path: /search, service: app}
-  - {name: reports, path: /reports, service: books}
   - {name: invoices, path: /invoices, service: books}
   - {name: live, path: /live, service: app}
   - {name: files, path: /files, service: app, auth: none}
@@ -73,7 +72,6 @@ type incidentCluster struct {
 
 	failing atomic.Pointer[string] // the tenant for whom /orders/export fails
 	slow    atomic.Bool
-	slower  atomic.Bool // /reports, but within the bound of p99
 	unpaid  atomic.Bool // /invoices fails
 }
 
@@ -94,8 +92,6 @@ func newIncidentCluster(t *testing.T) *incidentCluster {
 			w.WriteHeader(http.StatusInternalServerError)
 		case r.URL.Path == "/search" && n.slow.Load():
 			time.Sleep(7 * time.Second)
-		case r.URL.Path == "/reports" && n.slower.Load():
-			time.Sleep(2 * time.Second)
 		case r.URL.Path == "/invoices" && n.unpaid.Load():
 			w.WriteHeader(http.StatusInternalServerError)
 		}
@@ -353,7 +349,6 @@ func TestIncidents(t *testing.T) {
 	acme, globex := n.token("acme"), n.token("globex")
 	n.send(40*time.Millisecond, client{path: "/orders/export", token: acme, times: 1}, client{path: "/orders/list", token: acme, times: 2},
 		client{path: "/search", token: globex, times: 3}, client{path: "/orders/export", token: globex, times: 24})
-	n.send(400*time.Millisecond, client{path: "/reports", token: globex, times: 1})
 	n.send(1500*time.Millisecond, client{path: "/invoices", token: n.token("initech"), times: 1}) // too few for tenant_errors
 	n.awaitPages(t)
 	t.Run("a tenant doubts its count", n.checkQuota)
@@ -420,12 +415,7 @@ func TestIncidents(t *testing.T) {
 				return func() { n.nodes[2].Signal(syscall.SIGCONT) }
 			}, "node_lost", []string{"gw-3 is dead since"}},
 		},
-		{ // their rules need a past
-			{"a route is slower than it was", func(*testing.T) func() {
-				n.slower.Store(true)
-				return func() { n.slower.Store(false) }
-			}, "latency_rise", []string{"/reports", "UPSTREAM MS"}},
-
+		{
 			{"the few requests of a tenant fail", func(*testing.T) func() {
 				n.unpaid.Store(true)
 				return func() { n.unpaid.Store(false) }
@@ -472,7 +462,7 @@ func TestIncidents(t *testing.T) {
 				}
 			}
 			if p, ok := own["auth_rise"]; ok {
-				if says := p.Annotations["summary"]; !strings.Contains(says, "guessed from 198.51.0.0/24") || strings.Contains(says, "192.0.2.") {
+				if says := p.Annotations["summary"]; !strings.Contains(says, "rejected credentials come from 198.51.0.0/24") || strings.Contains(says, "192.0.2.") {
 					t.Errorf("the alert must name who guesses, and no customer: %s", says)
 				}
 			}

@@ -225,7 +225,7 @@ func (d *desk) findWhatIsSlow(t *testing.T) {
 		return strings.Contains(string(firing.Body), "GET /shop/search")
 	})
 	d.begin()
-	d.Sees("Slower than usual", "p95 of operation GET /shop/search of service shop is", "slower since")
+	d.Sees("Slower than usual", "GET /shop/search takes", "slower since")
 	d.done(t, "the slow endpoint and since when", 0)
 	if first := browser.Eval[string](d.Page, `document.querySelector(".tenant-lines tbody tr").innerText`); !strings.Contains(first, "GET /shop/search") {
 		t.Errorf("the first endpoint is %q", first)
@@ -244,7 +244,7 @@ func (d *desk) findADeadNode(t *testing.T) {
 		return strings.Contains(string(nodes.Body), `"dead"`)
 	})
 	d.begin()
-	d.Sees("gw-3 is down or unreachable", "p95 of operation")
+	d.Sees("gw-3 is down or unreachable", "at p95, usually")
 	if first := browser.Eval[string](d.Page, `document.querySelector(".verdict li").innerText`); !strings.Contains(first, "gw-3") {
 		t.Errorf("the first line is %q, and not the dead node", first)
 	}
