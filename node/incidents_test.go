@@ -110,9 +110,8 @@ func TestIncident_ACustomerAsksAboutYesterdays429(t *testing.T) {
 		if sent := p.pager.take(); len(sent) > 0 {
 			p.t.Errorf("a short burst has raised %+v", sent)
 		}
-		p.wantIn(p.run("sluice logs --since yesterday --tenant hooli --status 429"), id)
+		p.wantIn(p.run("sluice logs --since yesterday --tenant hooli --status 429 -o json"), id, `"limit_size":1000`)
 		explained := p.run("sluice explain " + id)
-		p.t.Log(explained)
 		p.wantIn(explained, "429", "standard")
 		if regexp.MustCompile(`premium|\b5,?000\b`).MatchString(explained) {
 			p.t.Error("the explanation has today's quota")

@@ -86,7 +86,7 @@ groups:
         labels: {severity: ticket, rule: operation_errors}
         annotations:
           summary: "{{ $labels.operation }} of service {{ $labels.service }} fails with 5xx for {{ $value | humanizePercentage }} of requests"
-          command: 'sluice logs --since 15m --status 5xx'
+          command: 'sluice logs --since 15m --operation ''{{ reReplaceAll "''" "" $labels.operation }}'' --status 5xx'
           runbook_url: 'docs/alerts.md#error_rate'
       - alert: SluiceSlowResponses
         expr: |
@@ -286,7 +286,7 @@ groups:
         keep_firing_for: 5m
         labels: {severity: ticket, rule: attacks}
         annotations:
-          summary: "the firewall and bans stop about {{ $value }} requests a minute"
+          summary: "the firewall and bans stop at least {{ $value }} requests a minute"
           command: 'sluice logs security --since 15m'
           runbook_url: 'docs/alerts.md#attacks'
       - alert: SluiceManyBans
@@ -305,7 +305,7 @@ groups:
         labels: {severity: ticket, rule: credential_banned}
         annotations:
           summary: "the detector banned the credential {{ $labels.about }}: it is rejected on all routes"
-          command: 'sluice ban lift --last 15m'
+          command: 'sluice ban list --source detector'
           runbook_url: 'docs/alerts.md#credential_banned'
       - alert: SluiceBypassStaysOn
         expr: |

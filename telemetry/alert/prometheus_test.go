@@ -111,7 +111,7 @@ var prometheusRules = []prometheusRule{
 		"usage waits for the billing ids of its tenants: {{ $labels.about }}", "", false},
 	{"disk", "SluiceDiskFilling", "max by (instance, path) (sluice_disk_used_ratio) BOUND",
 		"the disk of {{ $labels.path }} on {{ $labels.instance }} is {{ $value | humanizePercentage }} full", "path", true},
-	{"attacks", "SluiceAttacks", signalOf("sum", "attacks"), "the firewall and bans stop about {{ $value }} requests a minute", "", true},
+	{"attacks", "SluiceAttacks", signalOf("sum", "attacks"), "the firewall and bans stop at least {{ $value }} requests a minute", "", true},
 	{"bans", "SluiceManyBans", signalOf("max", "bans"), "the detector banned {{ $value }} addresses within ten minutes", "", true},
 	{"credential_banned", "SluiceCredentialBanned", signalOf("max by (about)", "credential_banned"),
 		"the detector banned the credential {{ $labels.about }}: it is rejected on all routes", "", false},

@@ -94,8 +94,8 @@ func (a *Alert) aboutCallers() string {
 		return fmt.Sprintf("the share of requests that get 4xx has risen by %.0f percentage points", a.Value*100)
 	case AuthRise: // a low level before counts as a higher one
 		return fmt.Sprintf("requests are rejected with 401 at least %g times as often as before", math.Floor(a.Value*10)/10)
-	case Attacks:
-		return "the firewall and bans stop about " + counted(a.Value, "request") + " a minute"
+	case Attacks: // the security log leaves out some hits of a ban
+		return "the firewall and bans stop at least " + counted(a.Value, "request") + " a minute"
 	case Bans:
 		return fmt.Sprintf("the detector banned %.0f addresses within ten minutes", a.Value)
 	case CredentialBanned:
