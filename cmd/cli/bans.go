@@ -135,11 +135,11 @@ func (c banCommand) create(a view[banapi.Ban]) *cobra.Command {
 // printPlanned prints the entries of a dry run as sentences, so that nobody takes them for entries in force.
 func (c banCommand) printPlanned(w io.Writer, entries []banapi.Ban) {
 	for _, b := range entries {
-		lasts := time.Until(b.Until).Round(time.Second)
+		end := b.Until.Format(time.RFC3339)
 		if c.bans {
-			fmt.Fprintf(w, "Would ban %s for %s, with the action %s.\n", b.Target, lasts, b.Action)
+			fmt.Fprintf(w, "Would ban %s until %s, with the action %s.\n", b.Target, end, b.Action)
 		} else {
-			fmt.Fprintf(w, "Would exempt %s from bans for %s.\n", b.Target, lasts)
+			fmt.Fprintf(w, "Would exempt %s from bans until %s.\n", b.Target, end)
 		}
 	}
 }

@@ -114,8 +114,9 @@ func resolveDays(q url.Values, now time.Time) {
 
 // grepKeyByID cuts a whole API key in --grep to its id. The logs have only that, and a secret must not be in a URL.
 func grepKeyByID(q url.Values) {
-	prefix, _, _ := strings.Cut(q.Get("grep"), "_live_")
-	if id := auth.ParseKey(prefix, q.Get("grep")); id != "" {
+	text := strings.TrimSpace(q.Get("grep"))
+	prefix, _, _ := strings.Cut(text, "_live_")
+	if id := auth.ParseKey(prefix, text); id != "" {
 		q.Set("grep", id)
 	}
 }
@@ -226,8 +227,14 @@ func (l logCall) print(cmd *cobra.Command, q url.Values) error {
 	if page.Next != "" {
 		l.api.noteEarlier(cmd, plural(len(page.Items), "line"))
 	}
+	if len(page.Items) == 0 && q.Has("operation") {
+		fmt.Fprintln(cmd.ErrOrStderr(), noteOnOperations)
+	}
 	return nil
 }
+
+const noteOnOperations = "note: An operation looks like 'GET /items/{id}', and needs openapi on its service. " +
+	"Requests that fail authentication have none; find them with --grep."
 
 func (l logCall) printFollowing(cmd *cobra.Command, q url.Values, table *logTable) error {
 	source, err := openLog(l.api.Target, l.log, l.file, q)

@@ -12,6 +12,7 @@ import (
 	"time"
 	"unicode"
 
+	"sluice/internal/humanize"
 	"sluice/internal/must"
 )
 
@@ -186,6 +187,9 @@ func clientText(text string) string {
 	}, oneCell(text))
 }
 
+// maxCellBytes keeps one long path or field of an attack from widening every row.
+const maxCellBytes = 60
+
 // text returns the text of a column for a line.
 func (c logColumn) text(fields map[string]any) string {
 	word := func(name string) string {
@@ -217,8 +221,10 @@ func (c logColumn) text(fields map[string]any) string {
 		}
 	case "matched_field", "ban_target":
 		if meaningOfTarget[word("kind")] == c.field {
-			return orDash(word("target"))
+			return orDash(humanize.Shorten(word("target"), maxCellBytes))
 		}
+	case "path":
+		return orDash(humanize.Shorten(word("path"), maxCellBytes))
 	case "request":
 		return word("method") + " " + word("path")
 	case "request_body", "response_body":

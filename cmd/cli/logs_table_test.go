@@ -24,3 +24,12 @@ func TestAClientsTextStaysInItsCell(t *testing.T) {
 		}
 	}
 }
+
+func TestALongPathDoesNotWidenTheSecurityLog(t *testing.T) {
+	long := strings.Repeat("a", 900)
+	for _, c := range columnsOf("security", true) {
+		if text := c.text(map[string]any{"kind": "waf", "path": long, "target": long}); len(text) > maxCellBytes {
+			t.Errorf("the column %s has %d bytes", c.title, len(text))
+		}
+	}
+}

@@ -58,6 +58,7 @@ func TestARejectedKeyIsLoggedAndCountsForNobody(t *testing.T) {
 		c.says(g, "explain revoked-"+key.ID[:6], "rejected key id "+key.ID)
 		c.showsOnTerminal(g, "logs --since 7d --grep "+key.ID, `401 .* 127\.0\.0\.1 .* `+key.ID)
 		c.says(g, "logs --grep "+key.Key, "accepted", "revoked-")
+		c.says(g, "logs --operation /x", "fail authentication have none")
 		_, secret, _ := strings.Cut(key.Key, key.ID)
 		c.omits(g, "logs -o json", secret[:8])
 		c.omits(g, "logs --status 401 -o json", `"key_id"`)
@@ -104,7 +105,7 @@ func TestOnlyATerminalGetsMoreColumnsAndSentences(t *testing.T) {
 		}
 	}
 	c.showsOnTerminal(g, "logs security", `/search .*942100.* ARGS:q `)
-	c.showsOnTerminal(g, banDryRun, `(?s)^Dry run: nothing is changed.*Would ban 127\.0\.0\.0/24 for `)
+	c.showsOnTerminal(g, banDryRun, `(?s)^Dry run: nothing is changed.*Would ban 127\.0\.0\.0/24 until `)
 	c.says(g, banDryRun, "Dry run: nothing is changed.")
 	c.omits(g, banDryRun+" -o json", "Dry run")
 }
