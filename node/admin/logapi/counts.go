@@ -81,6 +81,8 @@ type Counts struct {
 
 	Cut map[string]bool `json:"cut"` // by dimension, whether By lacks values; 0.7.0 does not send it
 
+	Latency latencies `json:"latency,omitempty"` // only if "operation" is the one dimension
+
 	KnowsOperations bool `json:"knows_operations"` // 0.8.0 ignores the condition and the dimension "operation"
 }
 
@@ -102,7 +104,7 @@ func (c counts[K]) at(key K) *OutcomeCounts {
 }
 
 func newLogCounts() Counts {
-	return Counts{Steps: counts[int64]{}, By: map[string]counts[string]{}, Cut: map[string]bool{}}
+	return Counts{Steps: counts[int64]{}, By: map[string]counts[string]{}, Cut: map[string]bool{}, Latency: latencies{}}
 }
 
 func (c *Counts) add(more *Counts) {
@@ -119,6 +121,7 @@ func (c *Counts) add(more *Counts) {
 		mayBeCut := more.Cut == nil && len(values) >= SliceValues
 		c.Cut[name] = c.Cut[name] || more.Cut[name] || mayBeCut
 	}
+	c.Latency.add(more.Latency)
 	c.First = cmp.Or(more.First, c.First)
 }
 
@@ -139,6 +142,7 @@ type counter struct {
 	values    int // see SliceValues
 	result    Counts
 	step      int64 // milliseconds
+	timed     bool  // see Counts.Latency; beside other dimensions, it might not fit into a cluster message
 	geoIP     GeoIP
 	addresses map[string]addressLocation
 }
@@ -149,7 +153,7 @@ type addressLocation struct{ network, country, asn []byte }
 func newCounter(q *CountQuery, geoIP GeoIP) *counter {
 	c := &counter{
 		order: q.Order, step: max(q.StepMS, 1), geoIP: geoIP, result: newLogCounts(), addresses: map[string]addressLocation{},
-		values: max(q.Values, SliceValues),
+		values: max(q.Values, SliceValues), timed: slices.Equal(q.By, []string{"operation"}),
 	}
 	for _, name := range q.By {
 		if slices.Contains(dimensionNames, name) { // otherwise it is one of a later version
@@ -169,6 +173,9 @@ func (c *counter) count(line []byte) {
 	c.result.Steps.at(at - at%c.step).add(&one)
 	if c.result.First == 0 || at < c.result.First {
 		c.result.First = at
+	}
+	if c.timed {
+		c.result.Latency.observe(l.operation, line)
 	}
 	for name, values := range c.result.By {
 		switch name {
@@ -232,6 +239,7 @@ func (c *counter) counts() *Counts {
 		c.result.By[name] = largest(values, c.order, c.values)
 		c.result.Cut[name] = len(c.result.By[name]) < len(values)
 	}
+	c.result.Latency.keep(c.result.By["operation"])
 	c.result.KnowsOperations = true
 	return &c.result
 }

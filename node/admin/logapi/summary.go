@@ -62,6 +62,7 @@ type TallyStep struct {
 type TalliedItem struct {
 	Value string `json:"value"`
 	Tally
+	Percentiles
 }
 
 // counted is the complete result of one node.
@@ -157,7 +158,8 @@ func (s *Summary) fill(all *Counts, q CountQuery, top int) {
 		})
 		s.By[name] = []TalliedItem{}
 		for _, v := range names[:min(len(names), top)] {
-			s.By[name] = append(s.By[name], TalliedItem{unquoted([]byte(v)), tallyOf(values[v])})
+			item := TalliedItem{unquoted([]byte(v)), tallyOf(values[v]), all.Latency.percentiles(v)}
+			s.By[name] = append(s.By[name], item)
 		}
 	}
 }

@@ -157,7 +157,12 @@ components:
     TalliedItem:
       type: object
       required: [value, requests, refused, good, failed, auth, limit, attack, ban, invalid, benign]
-      properties: {value: {type: string}, <<: *tallies}
+      properties:
+        value: {type: string}
+        <<: *tallies
+        p50_ms: {type: number, description: "The median duration, to within a sixteenth. Percentiles are present if operation is the only dimension."}
+        p95_ms: {type: number}
+        p99_ms: {type: number}
     RequestCounts:
       type: object
       required: &counts [since, until, step_seconds, complete, sample, nodes, missing, total, steps, by]
