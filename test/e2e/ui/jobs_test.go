@@ -76,7 +76,7 @@ func (d *desk) raiseWhatRejects(t *testing.T) {
 	d.await(t, 429, "/export", acme)
 	d.begin()
 	d.find("acme", "acme tenant")
-	d.Sees("Rate-limited requests", "rejected by the limit on route export: 5 per hour", "recent 429s")
+	d.Sees("Rate-limited requests", "rejected by the limit on route export", "is now 5 per hour", "Last rejection", "recent 429s")
 	counts := browser.Eval[[]string](d.Page,
 		`[".tenant-summary > :nth-child(3) .value", ".tenant-rejections strong"].map(s => document.querySelector(s).innerText)`)
 	if counts[0] != counts[1] {
@@ -230,6 +230,9 @@ func (d *desk) findWhatIsSlow(t *testing.T) {
 	if first := browser.Eval[string](d.Page, `document.querySelector(".tenant-lines tbody tr").innerText`); !strings.Contains(first, "GET /shop/search") {
 		t.Errorf("the first endpoint is %q", first)
 	}
+	browser.Eval[any](d.Page, `[...document.querySelectorAll(".verdict a")].find(a => a.href.includes("search")).click()`)
+	d.Has("Remove filter Endpoint GET /shop/search")
+	d.Sees("IP addresses") // of the slow requests
 	for name, path := range map[string]string{"route": "/ui/routes/shop", "routes": "/ui/routes", "service": "/ui/routes?service=shop", "tenant": "/ui/tenants/hooli?tab=traffic"} {
 		visit(d.Page, path)
 		d.Sees("slower since")

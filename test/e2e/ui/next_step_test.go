@@ -35,7 +35,7 @@ func TestUIOffersTheNextStep(t *testing.T) {
 		}
 	}
 
-	open(429, "acme exceeded the quota. It is set to 20 per hour.", []string{"Raise limit…"}, acme)
+	open(429, "acme exceeded the quota. At that time, the ", []string{"Raise limit…"}, acme)
 	p.Accessible()
 	browser.Picture(t, p, "request-429")
 	p.Click("Raise limit…")
@@ -45,12 +45,12 @@ func TestUIOffersTheNextStep(t *testing.T) {
 	p.Sees("A raise never lowers a limit") // a warning of the API
 	browser.Picture(t, p, "request-warning")
 	p.Click("End raise")
-	p.Sees("It is set to 20 per hour.")
+	p.Sees("The limit is now 20 per hour.")
 	p.Click("Raise limit…") // proposes twice the quota
 	p.Fill("Reason", "Import of orders")
 	browser.Picture(t, p, "request-raise")
 	p.Click("Raise")
-	p.Sees("It is now raised to 40 per hour until")
+	p.Sees("The limit is now raised to 40 per hour until")
 	u.answers(t, acme, served)
 
 	ban := map[string]string{"target": "tenant=acme", "for": "1h", "reason": "ticket: 7"}

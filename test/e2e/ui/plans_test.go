@@ -63,13 +63,13 @@ func TestUIRaisesTheLimitThatRejects(t *testing.T) {
 	u.Client(t).Get("/api/items", acme).Want(http.StatusTooManyRequests)
 
 	p := u.open(t, "/ui/tenants/acme")
-	p.Sees("rejected by the quota: 10 per hour", "500,000", "custom limit")
+	p.Sees("rejected by the quota", "is now 10 per hour", "500,000", "custom limit")
 	p.Click("Raise the quota")
 	p.Sees("Currently 10 per hour.")
 	p.Fill("Reason", "launch day")
 	browser.Picture(t, p, "tenant-raise")
 	p.Click("Raise")
-	p.Sees("(now raised)", "20 per hour", "launch day")
+	p.Sees("is now raised to", "20 per hour", "launch day")
 	if r := u.Client(t).Get("/api/items", acme); r.Status == http.StatusTooManyRequests {
 		t.Errorf("after the raise: %s", r.Body)
 	}

@@ -157,10 +157,10 @@ func TestUINamesAndFreesAUserWhoHitsTheLimit(t *testing.T) {
 	p.Click("Raise limit…")
 	p.Fill("Reason", "an import")
 	p.Click("Raise")
-	p.Sees("It is now raised to 40 per hour")
+	p.Sees("The limit is now raised to 40 per hour")
 	wantPolicy(`"user";q=40;w=3600, `)
 	p.Click("End raise")
-	p.Sees("It is set to 20 per hour")
+	p.Sees("The limit is now 20 per hour")
 
 	visit(p, "/ui/tenants/acme")
 	p.Sees("rejected by the limit for each user", "Users who hit their limit", "auth0|demo", "7 requests per hour")

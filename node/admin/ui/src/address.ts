@@ -90,7 +90,8 @@ export function useRange(): Range {
   }, [range, since, until]);
 }
 
-function between(since: string, until: string | undefined): Range {
+/** The range between two times. */
+export function between(since: string, until: string | undefined): Range {
   const seconds = Math.max(Math.ceil((Date.now() - Date.parse(since)) / 1000), 60);
   const clock = (t: string) => new Date(t).toLocaleString([], { month: "short", day: "numeric", hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
   const name = Object.entries(namedRanges()).find(([, r]) => r.since === since && r.until === until)?.[0];

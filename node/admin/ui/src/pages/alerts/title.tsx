@@ -5,22 +5,27 @@ import { TenantName } from "../tenants/name";
 /** The labels that say what an alert is about, the most telling first. */
 const telling = ["operation", "route", "service", "domain", "name", "what", "target", "node"];
 
-/** The title of an alert, and what it is about: High error rate · Acme · /api/*. */
-export function AlertTitle({ of: { title, labels = {} } }: { of: Schema<"Alert"> }) {
+/** The title of an alert. It adds what the alert is about if the summary does not say so, or is not shown (alone). */
+export function AlertTitle({ of: { title, summary, labels = {} }, alone = false }: { of: Schema<"Alert">; alone?: boolean }) {
   const subject = telling.map((name) => labels[name]).find(Boolean);
+  const isNew = (value: string) => alone || !summary.includes(value);
   return (
     <>
       {title}
-      {labels.tenant && <> · <TenantName id={labels.tenant} /></>}
-      {subject && <> · <Name>{subject}</Name></>}
+      {labels.tenant && isNew(labels.tenant) && <> · <TenantName id={labels.tenant} /></>}
+      {subject && isNew(subject) && <> · <Name>{subject}</Name></>}
     </>
   );
 }
 
 /** The summary of an alert as a sentence, with the name of its tenant. A first word such as p95 or gw-1 stays as it is. */
-export function AlertDetail({ of: { summary, labels: { tenant } = {} } }: { of: Schema<"Alert"> }) {
-  const sentence = `${summary.replace(/^(the|no|node|traffic|credentials|attackers|rate) /, capital)}.`;
-  const at = tenant ? sentence.indexOf(`of tenant ${tenant}`) : -1;
+export function AlertDetail({ of: { summary, labels = {} } }: { of: Schema<"Alert"> }) {
+  const first = summary.split(" ", 1)[0] ?? "";
+  const isWord = /^[a-z]+$/.test(first) && !labels.operation?.startsWith(first);
+  const sentence = `${isWord ? capital(summary) : summary}.`;
+  const { tenant } = labels;
+  const at = tenant ? summary.indexOf(`tenant ${tenant}`) : -1;
   if (!tenant || at < 0) return <>{sentence}</>;
-  return <>{sentence.slice(0, at)}of tenant <TenantName id={tenant} />{sentence.slice(at + `of tenant ${tenant}`.length)}</>;
+  const start = at + "tenant ".length;
+  return <>{sentence.slice(0, start)}<TenantName id={tenant} />{sentence.slice(start + tenant.length)}</>;
 }

@@ -2,7 +2,7 @@ import { liveQuery, useHref, useRange } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { loadSteps, measuredWords } from "../../api/history";
 import { Command, duration, Empty, Failure, Loaded, percent, short, Skeleton, Stat, useLoad } from "../../kit";
-import { Latency, useSlower } from "../routes/latency";
+import { EndpointList, LatencyChart, useEndpoints, useSlower } from "../routes/latency";
 import { TrafficCharts } from "./charts";
 import { BusiestTenants, Services, WorstRoutes } from "./lists";
 import "./overview.css";
@@ -20,6 +20,7 @@ export function Overview() {
     return { ...live, ...await loadSteps({}, chosen, live.seconds, signal) };
   }, [chosen], { every: 10_000 });
   const slower = useSlower();
+  const endpoints = useEndpoints();
 
   const { step = 1, steps = [], seconds = 0 } = range.data ?? {};
   const within = measuredWords(chosen, seconds);
@@ -56,13 +57,19 @@ export function Overview() {
         </Empty>
       ) : range.data.total.requests === 0 ? <FirstRequest /> : (
         <>
-          <TrafficCharts steps={steps} step={step} />
-          <div class="overview-lists">
+          <div class="overview-lists overview-first">
+            <section>
+              <h2>Endpoints <small>{endpoints.within}</small></h2>
+              <EndpointList endpoints={endpoints} />
+            </section>
             <BusiestTenants />
+          </div>
+          <TrafficCharts steps={steps} step={step} />
+          <LatencyChart endpoints={endpoints} />
+          <div class="overview-lists">
             <WorstRoutes traffic={range} />
             <Services />
           </div>
-          <Latency />
         </>
       )}
     </>

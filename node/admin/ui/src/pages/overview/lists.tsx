@@ -1,9 +1,10 @@
 import { useHref } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { Badge, Loaded, Meter, percent, Rest, short, useLoad, type Load } from "../../kit";
+import { noRoute } from "../alerts/requests";
 
 /** The length of each list. */
-const rows = 8;
+const rows = 6;
 
 /** The tenants that have used most of their quota. */
 export function BusiestTenants() {
@@ -31,15 +32,17 @@ export function BusiestTenants() {
 
 type Live = { routes: Schema<"Traffic">[]; more_routes?: number };
 
-/** The routes with the highest share of errors, then the busiest. */
+/** The routes with the highest share of errors, then the busiest. A single route would only repeat the totals. */
 export function WorstRoutes({ traffic }: { traffic: Load<Live> }) {
-  const routeCount = (traffic.data?.routes.length ?? 0) + (traffic.data?.more_routes ?? 0);
+  const routes = (traffic.data?.routes ?? []).filter((r) => r.name !== noRoute);
+  const routeCount = routes.length + (traffic.data?.more_routes ?? 0);
   const href = useHref();
+  if (routeCount < 2) return null;
   return (
     <section>
       <h2><a href={href("/routes")}>Routes by errors</a></h2>
       <Loaded of={traffic} lines={5}>
-        {({ routes }) => (
+        {() => (
           <ul>
             {routes.toSorted((a, b) => b.error_ratio - a.error_ratio || b.requests - a.requests).slice(0, rows).map((r) => (
               <li key={r.name}>
@@ -58,10 +61,12 @@ export function WorstRoutes({ traffic }: { traffic: Load<Live> }) {
   );
 }
 
-/** The services, those with failing endpoints first. */
+/** The services, those with failing upstreams first. A single service is shown only if it has such upstreams. */
 export function Services() {
   const href = useHref();
   const services = useLoad((signal) => ok(api.GET("/api/v1/services", { signal })), [], { every: 10_000 });
+  const all = services.data?.items ?? [];
+  if (!services.error && all.length < 2 && all.every((s) => s.endpoints.every(serves))) return null;
   return (
     <section>
       <h2><a href={href("/routes")}>Services</a></h2>
@@ -78,7 +83,7 @@ export function Services() {
           </ul>
         )}
       </Loaded>
-      <Rest shown={rows} total={services.data?.items.length ?? 0}><a href={href("/routes")}>View all services</a></Rest>
+      <Rest shown={rows} total={all.length}><a href={href("/routes")}>View all services</a></Rest>
     </section>
   );
 }

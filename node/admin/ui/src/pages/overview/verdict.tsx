@@ -2,6 +2,7 @@ import type { ComponentChildren } from "preact";
 import { useHref } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { exact, Failure, Icon, percent, Time, useLoad } from "../../kit";
+import { noRoute, requestsOf } from "../alerts/requests";
 import { AlertDetail, AlertTitle } from "../alerts/title";
 
 interface VerdictProps {
@@ -12,7 +13,7 @@ interface VerdictProps {
 }
 
 /** How bad a line is, the worst first. */
-const levels = ["node", "page", "ticket", "pending", "info"] as const;
+const levels = ["node", "page", "ticket", "pending", "info", "recovering"] as const;
 
 interface Line {
   key: string;
@@ -24,6 +25,11 @@ interface Line {
 }
 
 const shown = 6;
+
+/** Whether a line asks for no action. */
+function isCalm({ level }: Pick<Line, "level">): boolean {
+  return level === "info" || level === "recovering";
+}
 
 /** Lists what is wrong, the worst first, each with a link to details, or says that everything works. */
 export function Verdict({ traffic, missing }: VerdictProps) {
@@ -50,21 +56,22 @@ export function Verdict({ traffic, missing }: VerdictProps) {
     const repeats = a.cause ?? (lostAbove || degradedAbove);
     if (!active || a.silenced || repeats) continue;
     lines.push({
-      key: a.id, level: a.state === "pending" ? "pending" : a.severity,
-      title: <AlertTitle of={a} />, href: where(a, href),
-      detail: <><AlertDetail of={a} /> Since <Time at={a.began ?? a.fired ?? a.since} as="minute" />.</>,
+      key: a.id, level: a.state === "pending" || a.state === "recovering" ? a.state : a.severity,
+      title: <AlertTitle of={a} alone={a.state === "recovering"} />, href: where(a, href),
+      detail: a.state === "recovering" ? <>Recovering since <Time at={a.since} as="minute" />.</>
+        : <><AlertDetail of={a} /> Since <Time at={a.began ?? a.fired ?? a.since} as="minute" />.</>,
     });
   }
-  if (lines.length === 0 && traffic.error_ratio >= 0.01) {
+  if (lines.every(isCalm) && traffic.error_ratio >= 0.01) {
     lines.push({
       key: "errors", level: "ticket",
       title: "Some requests are failing", href: href("/requests", undefined, { status: "5xx" }),
-      detail: `${percent(traffic.error_ratio)} of responses in the last minute were 5xx. No alerts are firing.`,
+      detail: `${percent(traffic.error_ratio)} of responses in the last minute were 5xx.${lines.length === 0 ? " No alerts are firing." : ""}`,
     });
   }
   // This needs no minimum of requests, unlike an alert. A tenant that is over its quota is no fault.
   const rejected = (traffic.status["4xx"] ?? 0) - traffic.limited;
-  if (rejected > traffic.requests / 2 && lines.every((line) => line.level === "info")) {
+  if (rejected > traffic.requests / 2 && lines.every(isCalm)) {
     lines.push({
       key: "rejected", level: "ticket",
       title: "Most requests are rejected", href: href("/requests", undefined, { status: "4xx" }),
@@ -84,10 +91,10 @@ export function Verdict({ traffic, missing }: VerdictProps) {
   return (
     <ul class="verdict">
       {lines.map(({ key, level, title, detail, href: to }) => {
-        const look = level === "node" || level === "page" ? "bad" : level === "info" ? "info" : "warn";
+        const look = level === "node" || level === "page" ? "bad" : isCalm({ level }) ? "info" : "warn";
         return (
           <li key={key} class={look}>
-            <a href={to}><Icon name={look === "warn" ? "warning" : look} /><div><strong>{title}</strong> <span>{detail}</span></div><Icon name="right" /></a>
+            <a href={to}><Icon name={level === "recovering" ? "clock" : look === "warn" ? "warning" : look} /><div><strong>{title}</strong> <span>{detail}</span></div><Icon name="right" /></a>
           </li>
         );
       })}
@@ -119,11 +126,12 @@ const words: Partial<Record<Schema<"Node">["state"], string>> = {
 };
 
 /** The page that shows the cause of an alert. */
-function where({ kind, labels }: Schema<"Alert">, href: ReturnType<typeof useHref>): string {
-  const { route, tenant, service } = labels ?? {};
-  if (kind.startsWith("error_") && (route ?? tenant)) return href("/requests", undefined, { route, tenant, status: "5xx" });
-  if (tenant) return href("/tenants", tenant, { tab: /^(latency_rise|p\d+)$/.test(kind) ? "traffic" : undefined });
-  if (route) return href("/routes", route);
+function where(alert: Schema<"Alert">, href: ReturnType<typeof useHref>): string {
+  const { kind, labels: { route, tenant, service } = {} } = alert;
+  const requests = requestsOf(alert);
+  if (requests) return href("/requests", undefined, requests);
+  if (tenant) return href("/tenants", tenant);
+  if (route && route !== noRoute) return href("/routes", route);
   if (service) return href("/routes", undefined, { service });
   if (/^(attacks|bans|auth_)/.test(kind)) return href("/security", undefined, { kind: kind.startsWith("auth_") ? "auth" : undefined });
   return href("/alerts");

@@ -5,22 +5,14 @@ import { Action, Loaded, Time, toast, useLoad } from "../../kit";
 import { may } from "../../session";
 import { useTenantName } from "../tenants/name";
 import { endRaise, enforcedLimits, fetchUsage, limitBehind, offerFor, presentWords, RaiseLimit, titleOf, type Cause, type Raised } from "../tenants/raise";
+import { causeOf, pastWords } from "../tenants/rejections";
 import type { Line } from "./line";
 import { Offer } from "./offer";
 
 /** The next step for a request that a rate limit has rejected. */
 export function Limited({ x, line }: { x: Schema<"Explanation">; line: Line }) {
-  const cause = causeOf(x, line);
+  const cause = causeOf(line, x.limits?.some((l) => l.refused && l.by_burst));
   return line.tenant ? <Raise tenant={line.tenant} cause={cause} line={line} /> : <InConfiguration cause={cause} line={line} />;
-}
-
-/** The limit that has rejected a request, and its part. */
-function causeOf(x: Schema<"Explanation">, line: Line): Cause {
-  const name = (line.limit ?? "").replace(/-(concurrent|credits|overage)$/, "");
-  // An explanation from the access log has no limits, but its error names the burst.
-  const byBurst = x.limits?.some((l) => l.refused && l.by_burst) ?? line.error?.includes("burst");
-  const part = line.origin === "too-many-at-once" ? "concurrent" : byBurst ? "burst" : "quota";
-  return { part, id: name === "key" ? `key:${line.limit_key ?? line.key_id ?? ""}` : name, requests: 1 };
 }
 
 /** A limit that cannot be raised for one tenant. */
@@ -53,10 +45,10 @@ function Raise({ tenant, cause, line }: { tenant: string; cause: Cause; line: Li
         }
         if (!limit) return <InConfiguration cause={cause} line={line} />;
         const { raise } = limit;
-        const now = raise ? <>It is now raised to {presentWords(limit)} until <Time at={raise.until} as="minute" />.</> : `It is set to ${presentWords(limit)}.`;
+        const now = raise ? <>The limit is now raised to {presentWords(limit)} until <Time at={raise.until} as="minute" />.</> : `The limit is now ${presentWords(limit)}.`;
         return (
           <>
-            <Offer text={<>{limit.by && (line.key_id ? "One API key of " : "One user of ")}<bdi>{name}</bdi> exceeded {parts[cause.part]}{titleOf(limit)}. {now}{limit.by && " Other users have their own counts."}</>}>
+            <Offer text={<>{limit.by && (line.key_id ? "One API key of " : "One user of ")}<bdi>{name}</bdi> exceeded {parts[cause.part]}{titleOf(limit)}. {pastWords(line)} {now}{limit.by && " Other users have their own counts."}</>}>
               {may("operator") && offerFor(cause, limit) && <button type="button" class={raise ? undefined : "main"} onClick={() => setRaising(true)}>Raise limit…</button>}
               {may("operator") && raise && <Action run={() => end({ kind: raise.kind, name: limit.name })}>End raise</Action>}
               <a href={href("/tenants", tenant)}>View tenant</a>

@@ -30,7 +30,9 @@ export interface Line {
   subject?: string;
   auth?: string;
   key_id?: string;
+  rejected_key_id?: string;
   limit?: string;
+  limit_size?: number;
   limit_key?: string;
   limit_result?: string;
   user_agent?: string;

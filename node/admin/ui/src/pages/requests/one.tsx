@@ -52,7 +52,7 @@ function Told({ x, line }: { x: Explanation; line: Line }) {
         </Step>
         <Step title="Caller">
           {line.tenant ? <><a href={href("/tenants", line.tenant)}><TenantNameAndId id={line.tenant} /></a>{line.tier && `, tier ${line.tier}`}{x.tier_source && ` (${tierSourceWords(x.tier_source)})`}</> : "No tenant"}
-          {" "}<small>{[line.auth, line.tenant_source && `tenant from ${line.tenant_source}`, line.subject, line.key_id].filter(Boolean).join(" · ")}</small>
+          {" "}<small>{[line.auth, line.tenant_source && `tenant from ${line.tenant_source}`, line.subject, line.key_id, line.rejected_key_id && `rejected key ${line.rejected_key_id}`].filter(Boolean).join(" · ")}</small>
         </Step>
         {x.firewall && <Found title="Firewall" found={x.firewall} onExclude={setRule} />}
         {(x.limits ?? []).length > 0 && (

@@ -14,7 +14,7 @@ export function CountsChart({ counts, label, note, series }: {
   note?: ComponentChildren;
   series: readonly (Omit<Series, "values"> & { of: (t: Schema<"Tally">) => number })[];
 }) {
-  const steps = counts.steps.slice(Math.max(counts.steps.findIndex((s) => s.requests > 0), 0));
+  const steps = stepsOf(counts);
   const times = steps.map((s) => Date.parse(s.time) / 1000);
   const [{ tenant }] = useQuery();
   const marks = useMarks(tenant);
@@ -23,6 +23,15 @@ export function CountsChart({ counts, label, note, series }: {
     <Chart label={label} unit={<>per {stepWords(counts.step_seconds)}{note}</>} times={times} marks={marks} from={Math.min(times[0] ?? 0, to - 10 * counts.step_seconds)} to={to} height={150}
       series={series.map(({ of, ...rest }) => ({ ...rest, values: steps.map(of) }))} />
   );
+}
+
+/** The steps to draw. An unfinished last step would look like a collapse, so it is drawn only if it is a rise already. */
+function stepsOf({ steps: all, step_seconds, until }: Counts): Counts["steps"] {
+  const steps = all.slice(Math.max(all.findIndex((s) => s.requests > 0), 0));
+  const [before, last] = steps.slice(-2);
+  if (!before || !last) return steps;
+  const unfinished = Date.parse(last.time) + step_seconds * 1000 > Date.parse(until);
+  return unfinished && last.requests < before.requests ? steps.slice(0, -1) : steps;
 }
 
 /** The length of a step in words. */

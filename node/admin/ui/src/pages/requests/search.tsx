@@ -6,6 +6,7 @@ import { TenantName } from "../tenants/name";
 import { filters, filtersOf, kinds } from "../security/words";
 import { type Line, originWords, stateOf } from "./line";
 import { CountsChart } from "./over";
+import { Shares } from "./shares";
 
 const outcomes = [
   ["", "All"], ["good", "Succeeded"], ["failed", "Failed (5xx)"], ["refused", "Rejected or 4xx"], ["hostile", "Suspicious"],
@@ -18,16 +19,17 @@ export function Search() {
   const href = useHref();
   const range = useRange();
   const [live, setLive] = useState(false);
-  const { kind, status, slower_than, q } = query;
+  const { kind, status, slower_than, operation, q } = query;
   const health_checks = query.checks === "shown" || /^\/(healthz|readyz)$/.test(query.path ?? query.route ?? "");
-  const asked = { ...filtersOf(query), health_checks, ...(kind && { kind }), ...(status && { status }), ...(slower_than && { slower_than: /^\d+([.,]\d+)?$/.test(slower_than) ? `${slower_than.replace(",", ".")}ms` : slower_than.replace(" ", "") }), ...(q && { grep: q }) };
+  const asked = { ...filtersOf(query), health_checks, ...(operation && { operation }), ...(kind && { kind }), ...(status && { status }), ...(slower_than && { slower_than: /^\d+([.,]\d+)?$/.test(slower_than) ? `${slower_than.replace(",", ".")}ms` : slower_than.replace(" ", "") }), ...(q && { grep: q }) };
+  const filtered = Object.keys(asked).some((name) => name !== "health_checks");
   const key = JSON.stringify(asked);
   const [sample, setSample] = useState(false);
   const [missing, setMissing] = useState<readonly string[]>([]);
   const counts = useLoad((signal) => ok(api.GET("/api/v1/requests:count", {
     params: { query: { ...(JSON.parse(key) as typeof asked), since: range.since, ...(range.until && { until: range.until }) } }, signal,
   })), [key, range.since, range.until], { every: live ? 10_000 : 0 });
-  const hidden = filters.filter(([name]) => !["address", "path", "tenant"].includes(name) && query[name]);
+  const hidden = [["operation", "Endpoint"] as const, ...filters].filter(([name]) => !["address", "path", "tenant"].includes(name) && query[name]);
   return (
     <>
       <h1>Requests</h1>
@@ -55,6 +57,7 @@ export function Search() {
         <p><Badge state="warn">Incomplete</Badge> {missing.length > 0 && `${missing.join(", ")} did not respond. `}
           {sample && "Only recent requests are shown, because the access log is not written to a file. Set logs.access.file to search further back."}</p>
       )}
+      {filtered && !counts.error && <Shares key={key} filter={asked} every={live ? 10_000 : 0} />}
       {!counts.error && (!counts.data ? <Skeleton lines={6} /> : counts.data.total.requests > 0 && (
         <CountsChart counts={counts.data} label="Requests" note={<Counted counts={counts.data} />} series={[
           { label: "all", of: (t) => t.requests, area: true },

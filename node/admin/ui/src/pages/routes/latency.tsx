@@ -1,9 +1,9 @@
-import { useState } from "preact/hooks";
 import { liveQuery, useHref, useRange } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { loadSteps, measuredWords, type Subject } from "../../api/history";
-import { Badge, Chart, duration, Loaded, Name, percent, short, Time, useLoad } from "../../kit";
+import { Badge, Chart, duration, Loaded, Time, useLoad } from "../../kit";
 import { TenantName, useKnownNames } from "../tenants/name";
+import { EndpointsHint, EndpointTable, isFailing } from "./endpoints";
 
 type Endpoint = Schema<"EndpointTraffic">;
 type Alert = Schema<"Alert">;
@@ -26,81 +26,100 @@ export function Slower({ alert }: { alert: Alert | undefined }) {
   );
 }
 
-/** The share of 5xx, marked from 1 %. */
-export function Errors({ share }: { share: number }) {
-  return share < 0.01 ? <>{percent(share)}</> : <Badge state={share >= 0.05 ? "bad" : "warn"}>{percent(share)}</Badge>;
-}
-
 const lines = 4;
 const rows = 6;
 
-/** Latency by endpoint as a chart and a table, with the slowed and the slowest first. */
-export function Latency({ of = {} }: { of?: { tenant?: string; route?: string; service?: string } }) {
+type Scope = { tenant?: string; route?: string; service?: string };
+
+/** The endpoints in the nodes' memory: first the failing, then the slowed, then the slowest. A tenant has only routes there. */
+export function useEndpoints(of: Scope = {}) {
   const range = useRange();
-  const href = useHref();
   const slower = useSlower();
-  const tenants = useKnownNames(); // the table loads them
-  const [all, setAll] = useState(false);
   const asked = JSON.stringify(of);
   const load = useLoad((signal) => ok(api.GET("/api/v1/live/endpoints", {
-    params: { query: { ...(JSON.parse(asked) as typeof of), ...liveQuery(range) } }, signal,
+    params: { query: { ...(JSON.parse(asked) as Scope), ...liveQuery(range) } }, signal,
   })), [asked, range], { every: 15_000 });
   // Where many tenants are slower, only the route has an alert.
   const rise = (e: Endpoint) => slower(e) ?? (of.tenant ? slower({ route: e.route }) : undefined);
-  const rank = (e: Endpoint) => (of.route && !e.tenant && !e.operation ? 0 : rise(e) ? 1 : e.tenant && !of.tenant ? 3 : 2);
-  const items = (load.data?.items ?? []).toSorted((a, b) => rank(a) - rank(b));
-  const name = (e: Endpoint) => e.operation ?? (!of.route ? e.route ?? "" : e.tenant ? `tenant ${tenants.get(e.tenant) ?? e.tenant}` : "all requests");
-  const link = (e: Endpoint) => (e.operation ? href("/requests", undefined, { path: e.operation.replace(/^\S+ /, "*").replaceAll(/\{[^}]*\}/g, "*") })
-    : e.tenant || of.route ? href("/requests", undefined, { route: e.route, tenant: e.tenant }) : href("/routes", e.route));
+  const errors = (e: Endpoint) => (isFailing(e.error_ratio) ? e.error_ratio : 0);
+  const rank = (e: Endpoint) => {
+    if (of.route && !e.tenant && !e.operation) return 0;
+    if (e.tenant && !of.tenant) return rise(e) ? 2 : 4;
+    return errors(e) > 0 || rise(e) ? 1 : 3;
+  };
+  const items = (load.data?.items ?? []).toSorted((a, b) => rank(a) - rank(b) || errors(b) - errors(a));
+  return { of, load, items, rise, within: load.data && measuredWords(range, load.data.seconds) };
+}
+
+type Endpoints = ReturnType<typeof useEndpoints>;
+
+function nameOf(e: Endpoint, of: Scope): string {
+  return e.operation ?? (of.route ? "all requests" : e.route ?? "");
+}
+
+/** Errors and latency by endpoint, as a table and a chart. */
+export function Latency({ of }: { of: Scope }) {
+  const endpoints = useEndpoints(of);
+  if (of.tenant && endpoints.load.data?.items.length === 0) return null; // the tenant's chart says why
   return (
     <section class="tenant-part">
-      <header><h2>Endpoints <small>{load.data && measuredWords(range, load.data.seconds)}</small></h2></header>
-      <Loaded of={load} lines={8}>
-        {({ seconds }) => items.length === 0 ? <p class="tenant-quiet">No requests {range.within}.</p> : (
-          <>
-            <Lines of={items.slice(0, lines).map((e) => ({ label: name(e), subject: subjectOf(e) })).sort((a, b) => a.label.localeCompare(b.label))} measured={seconds} />
-            <div class="tenant-scroll">
-              <table class="tenant-lines">
-                <thead>
-                  <tr>
-                    <th scope="col">Endpoint</th><th scope="col" class="number minor">Requests/s</th><th scope="col" class="number">Errors</th>
-                    <th scope="col" class="number minor">p50</th><th scope="col" class="number">p95</th><th scope="col" class="number minor">p99</th>
-                  </tr>
-                </thead>
-                <tbody>
-                  {items.slice(0, all ? undefined : rows).map((e) => (
-                    <tr key={JSON.stringify(subjectOf(e))}>
-                      <td>
-                        <a href={link(e)}>{of.route && e.tenant ? <>tenant <TenantName id={e.tenant} /></> : <Name>{name(e)}</Name>}</a>
-                        {e.service && asked === "{}" && e.service !== e.route && <small class="minor"> · {e.service}</small>}
-                        <Slower alert={rise(e)} />
-                      </td>
-                      <td class="number minor">{short(e.rate)}</td>
-                      <td class="number"><Errors share={e.error_ratio} /></td>
-                      <td class="number minor">{duration(e.p50_ms)}</td>
-                      <td class="number">{duration(e.p95_ms)}</td>
-                      <td class="number minor">{duration(e.p99_ms)}</td>
-                    </tr>
-                  ))}
-                </tbody>
-              </table>
-            </div>
-            {!all && items.length > rows && <button type="button" class="quiet" onClick={() => setAll(true)}>Show all {items.length}</button>}
-            {of.route && !items.some((e) => e.operation) && (
-              <p class="tenant-quiet"><small>To see each operation separately, set <code>openapi</code> on the service.</small></p>
-            )}
-          </>
-        )}
-      </Loaded>
+      <header><h2>{of.tenant ? "Routes" : "Endpoints"} <small>{endpoints.within}</small></h2></header>
+      <EndpointList endpoints={endpoints} />
+      <LatencyChart endpoints={endpoints} />
     </section>
   );
+}
+
+export function EndpointList({ endpoints: { of, load, items, rise } }: { endpoints: Endpoints }) {
+  const href = useHref();
+  const services = [...new Set(items.flatMap((e) => e.service ?? []))];
+  const undescribed = services.filter((s) => !items.some((e) => e.service === s && e.operation)).sort();
+  const row = (e: Endpoint) => {
+    const filter = { operation: e.operation, route: e.route ?? of.route, tenant: e.tenant };
+    const isRoute = !e.operation && !e.tenant && !of.route;
+    const title = (
+      <>
+        <a href={isRoute ? href("/routes", e.route) : href("/requests", undefined, filter)}>
+          {of.route && e.tenant ? <>tenant <TenantName id={e.tenant} /></> : <bdi>{nameOf(e, of)}</bdi>}
+        </a>
+        {e.service && services.length > 1 && e.service !== e.route && <small class="minor"> · {e.service}</small>}
+        <Slower alert={rise(e)} />
+      </>
+    );
+    return { ...e, key: JSON.stringify(subjectOf(e)), title, failures: href("/requests", undefined, { ...filter, status: "5xx" }) };
+  };
+  return (
+    <Loaded of={load} lines={5}>
+      {() => items.length === 0 ? (
+        <p class="tenant-quiet">
+          The nodes have no figures of endpoints for this time. <a href={href("/requests", undefined, { route: of.route })}>Search the request logs</a>.
+        </p>
+      ) : (
+        <>
+          <EndpointTable heading={of.tenant && "Route"} rows={items.map(row)} first={rows} />
+          {!of.tenant && undescribed.length > 0 && (
+            <EndpointsHint>No endpoint is known for {undescribed.length > 1 ? `${undescribed.length} services` : `the service ${undescribed.join()}`}.</EndpointsHint>
+          )}
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+/** The p95 latency of the first endpoints of the list. */
+export function LatencyChart({ endpoints: { of, load, items } }: { endpoints: Endpoints }) {
+  const tenants = useKnownNames(); // the table loads them
+  if (!load.data || items.length === 0) return null;
+  const label = (e: Endpoint) => (of.route && e.tenant ? `tenant ${tenants.get(e.tenant) ?? e.tenant}` : nameOf(e, of));
+  const first = items.slice(0, lines).map((e) => ({ label: label(e), subject: subjectOf(e) }));
+  return <Lines title={`Latency by ${of.tenant ? "route" : "endpoint"}`} of={first.sort((a, b) => a.label.localeCompare(b.label))} measured={load.data.seconds} />;
 }
 
 function subjectOf({ operation, service, route, tenant }: Endpoint): Subject {
   return operation ? { kind: "operation", name: operation, service } : { kind: "route", name: route, tenant };
 }
 
-function Lines({ of, measured }: { of: readonly { label: string; subject: Subject }[]; measured: number }) {
+function Lines({ title, of, measured }: { title: string; of: readonly { label: string; subject: Subject }[]; measured: number }) {
   const range = useRange();
   const asked = JSON.stringify(of);
   const load = useLoad(
@@ -116,7 +135,7 @@ function Lines({ of, measured }: { of: readonly { label: string; subject: Subjec
           const known = new Map(steps.filter((s) => s.requests > 0).map((s) => [Date.parse(s.time) / 1000, s.p95_ms]));
           return { label: label.length > 40 ? `${label.slice(0, 39)}…` : label, values: times.map((at) => known.get(at) ?? null) };
         });
-        return series.some((s) => s.values.some((v) => v !== null)) && <Chart label="Latency of the slowest endpoints" unit="p95" times={times} series={series} format={duration} />;
+        return series.some((s) => s.values.some((v) => v !== null)) && <Chart label={title} unit="p95" times={times} series={series} format={duration} />;
       }}
     </Loaded>
   );

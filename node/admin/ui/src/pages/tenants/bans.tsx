@@ -24,6 +24,6 @@ export function BanNotice({ bans }: { bans: ReturnType<typeof useBans> }) {
     );
   }
   if (rejected > 0) return <p class="tenant-preview">Bans have rejected {exact(rejected)} of this tenant's requests in the last hour. {link}</p>;
-  if (incomplete) return <p class="tenant-preview">Not all access logs were read, so this tenant's requests may meet a ban. {link}</p>;
+  if (incomplete) return <p class="tenant-preview">A ban may affect this tenant: some of its recent callers could not be checked. {link}</p>;
   return null;
 }

@@ -28,7 +28,7 @@ export function Traffic({ tenant }: { tenant: string }) {
         <Chart label="Requests" unit={`${per}, ${within}`} controls={controls} times={times} marks={marks} series={series} />
       ) : (
         <Panel title="Requests">
-          <p class="tenant-quiet">No traffic recorded {range.within}. Each node charts up to 200 tenants. Individual requests are listed below.</p>
+          <p class="tenant-quiet">There is no chart for this time: each node keeps figures of up to 200 tenants, for up to 24 hours.</p>
         </Panel>
       )}
     </Loaded>

@@ -59,16 +59,13 @@ export function Plan({ id, tenant, usage, creditFor, onDone }: PlanProps) {
     <section class="tenant-part">
       <header>
         <h2>Limits</h2>
-        {may("operator") && (
-          <>
-            <button type="button" class={creditFor ? "main" : undefined} disabled={!usage.data} onClick={() => setDoing("credit")}>Add credit</button>
-            <button type="button" disabled={!usage.data} onClick={() => setDoing("reset")}>Reset usage</button>
-          </>
-        )}
+        {may("operator") && creditFor && <button type="button" class="main" onClick={() => setDoing("credit")}>Add credit</button>}
       </header>
       <Loaded of={usage} lines={2}>{(u) => <Limits items={withBalances(u.items)} applied={u.limits ?? []} tenant={tenant} change={change} />}</Loaded>
       {may("operator") && (
         <p class="tenant-rare">
+          {!creditFor && <button type="button" class="link" disabled={!usage.data} onClick={() => setDoing("credit")}>Add credit</button>}
+          <button type="button" class="link" disabled={!usage.data} onClick={() => setDoing("reset")}>Reset usage</button>
           <button type="button" class="link" onClick={() => setDoing({ route: "" })}>Add route limit</button>
           <button type="button" class="link" disabled={!usage.data} onClick={() => setDoing("correct")}>Add correction</button>
           <button type="button" class="link" onClick={() => setDoing("bypass")}>Bypass limits</button>

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
-import { useHref, useRange } from "../../address";
+import type { Range } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import { Action, Dialog, exact, Field, Form, Time, useLoad, whole, type Load } from "../../kit";
+import { Action, Dialog, Field, Form, Time, useLoad, whole, type Load } from "../../kit";
 import { may } from "../../session";
 import { budgetOf, LimitFields, limitOf, limitWords, unlimited } from "../tiers/limit";
 import { Preview } from "./change";
@@ -59,8 +59,7 @@ export interface Rejections {
 }
 
 /** What has rejected a tenant's requests in the time range, the most frequent first. */
-export function useRejections(tenant: string): Load<Rejections> {
-  const { since, until } = useRange();
+export function useRejections(tenant: string, { since, until }: Range): Load<Rejections> {
   return useLoad(async (signal) => {
     const counts = await ok(api.GET("/api/v1/requests:count", {
       params: { query: { tenant, status: "429", by: "limit", order: "requests", top: 100, since, ...(until && { until }) } }, signal,
@@ -70,45 +69,7 @@ export function useRejections(tenant: string): Load<Rejections> {
       return { part, id: name.join(" "), requests };
     });
     return { items, sample: counts.sample || !counts.complete };
-  }, [tenant, since, until], { every: 15_000 });
-}
-
-function partWords({ part }: Cause, { present, unit }: Applied): string {
-  if (part === "burst" && present.burst) return `burst rate of ${present.burst.rate}`;
-  if (part === "concurrent" && present.concurrent) return `${exact(present.concurrent)} concurrent requests`;
-  return limitWords({ requests: present.requests, budget: present.budget, per: present.per, unit });
-}
-
-/** Says which limits reject requests with 429, each with a button to raise it if that helps. */
-export function RejectionCauses({ tenant, rejections, applied, onRaise }: {
-  tenant: string;
-  rejections: Rejections;
-  applied: readonly Applied[];
-  onRaise: (of: Cause) => void;
-}) {
-  const href = useHref();
-  const { within } = useRange();
-  if (rejections.items.length === 0) return null;
-  return (
-    <section class="tenant-rejections" aria-label="Rate-limited requests">
-      <header><h2>Rate-limited requests <small>{within}</small></h2><a href={href("/requests", undefined, { tenant, status: "429" })}>View requests</a></header>
-      <ul>
-        {rejections.items.map((r) => {
-          const of = limitBehind(r, applied);
-          const other = { service: `the service behind ${r.id.replace("route:", "route ")} (not by sluice)`, ban: "a ban (see Security)" }[r.part];
-          return (
-            <li key={r.part + r.id}>
-              <span>
-                {rejections.sample && "At least "}<strong>{exact(r.requests)}</strong> rejected by{" "}
-                {of ? <><strong>{titleOf(of)}</strong>{of.raise ? " (now raised)" : `: ${partWords(r, of)}`}</> : other ?? `the limit ${r.id}`}
-              </span>
-              {of && offerFor(r, of) && may("operator") && <button type="button" aria-label={`Raise ${titleOf(of)}`} onClick={() => onRaise(r)}>Raise</button>}
-            </li>
-          );
-        })}
-      </ul>
-    </section>
-  );
+  }, [tenant, since, until], { every: until && Date.parse(until) < Date.now() ? 0 : 15_000 });
 }
 
 /** A raise: how it names its limit, and the name of that. */

@@ -16,14 +16,15 @@ interface SummaryProps {
 
 /** A tenant's tier and how it fares, above the tabs of its page. */
 export function Summary({ usage, listed, rejections }: SummaryProps) {
+  const now = useRange().until ? " now" : ""; // beside figures of a past range
   const quota = fullestQuota(usage?.items ?? []);
   return (
     <dl class="tenant-summary">
-      <Fact title="Tier" value={usage?.items[0]?.tier}>
+      <Fact title={`Tier${now}`} value={usage?.items[0]?.tier}>
         {usage && (usage.missing_tier ? `the default, because the tier ${usage.missing_tier} does not exist` : tierSourceWords(usage.tier_source, usage.token_tier))}
         {usage?.limits?.[0]?.source === "tenant" && ", custom quota"}
       </Fact>
-      <Fact title="Quota used" value={quota && <>{amount(quota.used, quota)} <small>of {amount(quota.limit, quota)} / {windowWords(quota.per ?? quota.window)}</small></>}>
+      <Fact title={`Quota used${now}`} value={quota && <>{amount(quota.used, quota)} <small>of {amount(quota.limit, quota)} / {windowWords(quota.per ?? quota.window)}</small></>}>
         {quota && <Meter value={quota.used} of={quota.limit} label="Quota used" />}
         {quota?.reset && quota.used >= quota.limit && <div>frees up <Time at={quota.reset} as="ago" /></div>}
       </Fact>
@@ -38,10 +39,11 @@ export function Summary({ usage, listed, rejections }: SummaryProps) {
 
 /** The sum of what "Rate-limited requests" lists. Where the logs do not have all requests, the nodes' count. */
 function Limited({ rejections, lastHour }: { rejections: Rejections | undefined; lastHour: number }) {
-  const { within } = useRange();
-  const count = rejections?.sample ? lastHour : rejections?.items.reduce((sum, r) => sum + r.requests, 0);
+  const { within, until } = useRange();
+  const fromNodes = rejections?.sample && !until;
+  const count = fromNodes ? lastHour : rejections?.items.reduce((sum, r) => sum + r.requests, 0);
   return (
-    <Fact title="Rate limited" value={count !== undefined && exact(count)}>{rejections?.sample ? "in the last hour" : within}</Fact>
+    <Fact title="Rate limited" value={count !== undefined && exact(count)}>{fromNodes ? "in the last hour" : `${rejections?.sample ? "or more, " : ""}${within}`}</Fact>
   );
 }
 

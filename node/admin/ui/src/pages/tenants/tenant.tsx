@@ -1,6 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
 import { useLocation } from "preact-iso";
-import { useHref, useQuery } from "../../address";
+import { useHref, useQuery, useRange } from "../../address";
 import { api, ApiError, ok, tagged, type Schema } from "../../api/client";
 import { Action, Copy, Failure, Name, Tabs, toast, useLoad } from "../../kit";
 import { may } from "../../session";
@@ -10,12 +10,14 @@ import { Latency } from "../routes/latency";
 import { fullestQuota, hasReserve, lacksCredit } from "./amounts";
 import { BanNotice, useBans } from "./bans";
 import { ChangeLimits, EditDetails, Suspend } from "./change";
+import { TenantEndpoints } from "./endpoints";
 import { NotExported } from "./export";
 import { Traffic } from "./history";
 import { Changes, Events, Requests } from "./lately";
 import { rememberName } from "./name";
 import { Plan } from "./plan";
-import { endRaise, enforcedLimits, fetchUsage, limitBehind, RaiseLimit, Raises, RejectionCauses, useRejections, type Cause } from "./raise";
+import { endRaise, enforcedLimits, fetchUsage, limitBehind, RaiseLimit, Raises, useRejections, type Cause } from "./raise";
+import { RejectionCauses, YesterdaysRejections } from "./rejections";
 import { TenantSessions } from "./sessions";
 import { SideLimits } from "./side-limits";
 import { mainAction, TenantState } from "./state";
@@ -69,7 +71,8 @@ export function OneTenant({ id }: { id: string }) {
     document.title = `${title} · sluice`;
     if (known) rememberName(id, name);
   }, [id, name, title, known]);
-  const rejections = useRejections(id);
+  const range = useRange();
+  const rejections = useRejections(id, range);
   const bans = useBans(id);
   const [cause, setCause] = useState<Cause>();
   const raise = (of?: Cause) => {
@@ -119,7 +122,7 @@ export function OneTenant({ id }: { id: string }) {
             <button type="button" class={look("limits")} disabled={!t} onClick={() => setDoing("limits")}>Change limits</button>
             <button type="button" class={look("raise")} onClick={() => raise(nextCause)}>Raise temporarily</button>
             {t?.suspended ? <Action look="main" run={() => resume().then(() => done(`${title} resumed`))}>Resume</Action>
-              : <button type="button" class="risky" onClick={() => setDoing("suspend")}>Suspend</button>}
+              : <button type="button" onClick={() => setDoing("suspend")}>Suspend</button>}
           </div>
         )}
       </header>
@@ -131,13 +134,14 @@ export function OneTenant({ id }: { id: string }) {
       <Tabs label="Views of the tenant" tabs={tabs} at={tab} href={(to) => href("/tenants", id, { tab: to })} />
       {tab === "" && (
         <>
-          {rejections.data && usage.data && <RejectionCauses tenant={id} rejections={rejections.data} applied={enforcedLimits(usage.data)} onRaise={raise} />}
+          {rejections.data && usage.data && <RejectionCauses tenant={id} range={range} rejections={rejections.data} applied={enforcedLimits(usage.data)} onRaise={raise} />}
+          {!range.chosen && usage.data && <YesterdaysRejections key={id} tenant={id} applied={enforcedLimits(usage.data)} />}
           <Plan id={id} tenant={t} usage={usage} creditFor={main === "credit" ? unpaid : undefined} onDone={done} />
           {t && usage.data && <SideLimits id={id} tenant={t} limits={usage.data.side_limits ?? []} onDone={done} />}
           <Changes key={t?.revision} tenant={id} />
         </>
       )}
-      {tab === "traffic" && <><Traffic tenant={id} /><Latency of={{ tenant: id }} /><Requests tenant={id} /><Events tenant={id} /></>}
+      {tab === "traffic" && <><TenantEndpoints tenant={id} /><Traffic tenant={id} /><Latency of={{ tenant: id }} /><Requests tenant={id} /><Events tenant={id} /></>}
       {tab === "usage" && <><UsageReport tenant={id} /><NotExported tenant={id} /></>}
       {tab === "keys" && <TenantKeys tenant={id} />}
       {tab === "domains" && <TenantDomains tenant={id} />}
