@@ -182,7 +182,7 @@ func TestUISaysThatAListIsCut(t *testing.T) {
 		names = append(names, "shop-"+x)
 	}
 	p := u.open(t, "/ui/")
-	p.Sees("Showing 8 of 13.") // with acme
+	p.Sees("Showing 6 of 13.") // with acme
 	p.Click("View all tenants")
 	p.Sees(names...)
 
