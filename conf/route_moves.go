@@ -58,21 +58,31 @@ func openingMoves(before []Route, edited *Document) (moves []routeMove, complete
 	// A search finds only wider and later entries, so it runs from both sides.
 	pairs := map[int][]entryPair{}  // by the route after the edit
 	vacated := map[[2]string]bool{} // the paths and services of the displaced routes
+	continues := map[int]bool{}     // the routes after the edit that overlap a displaced one, and have its access rules
+	note := func(from, to *routeEntry) {
+		pair := entryPair{from, to}
+		if displaced[from.route] && !continues[to.route] {
+			continues[to.route] = m.losesNothing(pair)
+		}
+		if both := from.intersect(&to.requestSet); m.moves(&both, pair) {
+			pairs[to.route] = append(pairs[to.route], pair)
+		}
+	}
 	for i := range before {
 		if displaced[i] {
 			vacated[[2]string{before[i].Path, before[i].Service}] = true
-			m.overlaps(m.before.entries[i], m.after, func(from, to *routeEntry) { m.note(pairs, from, to) })
+			m.overlaps(m.before.entries[i], m.after, note)
 		}
 	}
 	for i := range after {
 		if isNew[i] {
-			m.overlaps(m.after.entries[i], m.before, func(to, from *routeEntry) { m.note(pairs, from, to) })
+			m.overlaps(m.after.entries[i], m.before, func(to, from *routeEntry) { note(from, to) })
 		}
 	}
 	complete = !m.exhausted()
 	m.steps = baseSteps // so that the pairs of an exhausted search are still reported
 	for i := range after {
-		m.addOpenings(pairs[i], displaced, vacated[[2]string{after[i].Path, after[i].Service}])
+		m.addOpenings(pairs[i], displaced, continues[i] || vacated[[2]string{after[i].Path, after[i].Service}])
 	}
 	return m.found, complete && !m.exhausted()
 }
@@ -116,31 +126,20 @@ func (m *moveSearch) overlaps(entries []*routeEntry, file *precedence, visit fun
 	}
 }
 
-// note adds two entries to pairs if requests move between them.
-func (m *moveSearch) note(pairs map[int][]entryPair, from, to *routeEntry) {
-	pair := entryPair{from, to}
-	both := from.intersect(&to.requestSet)
-	if m.moves(&both, pair) {
-		pairs[to.route] = append(pairs[to.route], pair)
-	}
+func (m *moveSearch) losesNothing(p entryPair) bool {
+	both := p.from.intersect(&p.to.requestSet)
+	return lostGuards(&m.before.routes[p.from.route], &m.after.routes[p.to.route], &both) == nil
 }
 
-// addOpenings adds the moves to one route that lose an access rule. samePlace says that the route has the path and the
-// service of a displaced one.
-func (m *moveSearch) addOpenings(pairs []entryPair, displaced map[int]bool, samePlace bool) {
-	losesNothing := func(p entryPair) bool {
-		both := p.from.intersect(&p.to.requestSet)
-		return lostGuards(&m.before.routes[p.from.route], &m.after.routes[p.to.route], &both) == nil
-	}
-	// A route that continues a former one was not added: its conditions were edited.
-	continues := func(p entryPair) bool { return displaced[p.from.route] && losesNothing(p) }
-	wasEdited := samePlace || slices.ContainsFunc(pairs, continues)
+// addOpenings adds the moves to one route that lose an access rule. wasEdited says that the route continues a displaced
+// one, so it was not added.
+func (m *moveSearch) addOpenings(pairs []entryPair, displaced map[int]bool, wasEdited bool) {
 	for _, p := range pairs {
 		added := !wasEdited && !displaced[p.from.route]
 		if added && (!m.before.routes[p.from.route].forbids() || m.edited.writesAccessRule(p.to.route)) {
 			continue
 		}
-		if !m.exhausted() && !losesNothing(p) {
+		if !m.exhausted() && !m.losesNothing(p) {
 			m.add(p, added)
 		}
 	}

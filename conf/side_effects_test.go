@@ -64,6 +64,7 @@ func TestAnEditSaysWhomItLetsIn(t *testing.T) {
 		{admin + ", methods: [GET, PUT] > " + admin + ", methods: [GET] | /a/*, require: [x], methods: [PUT]", ""},
 		{"'/{org}/b' | /a/*, require: [x] > '/{org}/b'", lost},
 		{"/* | /a, auth: none, methods: [GET] > /* | /a, auth: none", "may let in callers without a valid credential"},
+		{"/a/b | /a/*, auth: none, methods: [PUT] > /a/b | /a/b, auth: none, methods: [PUT]", "without its auth"},
 		{"/* | /a/b, auth: none > /* | /a/*, auth: none", "may let in callers without a valid credential"},
 		{"/* | /a, auth: none > /*", ""},
 		{"/*, auth: none | /a, auth: optional > /*, auth: none", "without its auth"},
