@@ -3103,7 +3103,7 @@ export interface paths {
                 query?: {
                     /** @description The whole cluster, or only this node. */
                     scope?: "cluster" | "node";
-                    /** @description A time (RFC 3339), or how long ago: 1h, 7d. */
+                    /** @description A time (RFC 3339), today or yesterday (UTC), or how long ago: 1h, 7d. */
                     since?: string;
                     /** @description The same. Lines of this time and later are left out. */
                     until?: string;
@@ -3113,6 +3113,8 @@ export interface paths {
                     tenant?: string;
                     /** @description Name of the route. */
                     route?: string;
+                    /** @description Only requests for this endpoint, as the access log names it, such as GET /items/{id}. */
+                    operation?: string;
                     /** @description 503, 5xx or >=400. */
                     status?: string;
                     /** @description Only requests that took longer, such as 500ms. */
@@ -3218,7 +3220,7 @@ export interface paths {
                 query?: {
                     /** @description The whole cluster, or only this node. */
                     scope?: "cluster" | "node";
-                    /** @description A time (RFC 3339), or how long ago: 1h, 7d. */
+                    /** @description A time (RFC 3339), today or yesterday (UTC), or how long ago: 1h, 7d. */
                     since?: string;
                     /** @description The same. Lines of this time and later are left out. */
                     until?: string;
@@ -3228,6 +3230,8 @@ export interface paths {
                     tenant?: string;
                     /** @description Name of the route. */
                     route?: string;
+                    /** @description Only requests for this endpoint, as the access log names it, such as GET /items/{id}. */
+                    operation?: string;
                     /** @description 503, 5xx or >=400. */
                     status?: string;
                     /** @description Only requests that took longer, such as 500ms. */
@@ -3845,15 +3849,16 @@ export interface paths {
          * Count requests over time and by common properties
          * @description Reads the access logs of all nodes, the newest lines first, for some seconds; complete says whether the time was enough. A node that
          *     does not write the log to a file counts the requests in its memory: all rejected ones, and some of the good ones. The filters are those of the logs.
+         *     A node of version 0.8.0 or earlier cannot count by operation, and is then listed in missing.
          */
         get: {
             parameters: {
                 query?: {
-                    /** @description A time (RFC 3339), or how long ago: 1h, 7d. Default: 15m. */
+                    /** @description A time (RFC 3339), today or yesterday (UTC), or how long ago: 1h, 7d. Default: 15m. */
                     since?: string;
                     /** @description The same. Default: now */
                     until?: string;
-                    /** @description Dimensions, separated by commas: address, network, country, asn, path, agent, tenant, route, subject, key, rule, node, limit. limit is what responded with 429: quota, burst or concurrent, and the limit, as in burst route:export or quota key:ID; or service and the route; or ban. */
+                    /** @description Dimensions, separated by commas: address, network, country, asn, path, agent, tenant, route, operation, subject, key, rule, node, limit. limit is what responded with 429: quota, burst or concurrent, and the limit, as in burst route:export or quota key:ID; or service and the route; or ban. */
                     by?: string;
                     /** @description Values of each dimension, 8 by default. */
                     top?: number;
@@ -3863,6 +3868,8 @@ export interface paths {
                     tenant?: string;
                     /** @description Name of the route. */
                     route?: string;
+                    /** @description Only requests for this endpoint, as the access log names it, such as GET /items/{id}. */
+                    operation?: string;
                     /** @description 503, 5xx or >=400. */
                     status?: string;
                     /** @description Only requests that took longer, such as 500ms. */
@@ -8161,6 +8168,10 @@ export interface components {
             invalid: number;
             /** @description Rejected by a limit. */
             limit: number;
+            /** @description The median duration, to within a sixteenth. Percentiles are present if operation is the only dimension. */
+            p50_ms?: number;
+            p95_ms?: number;
+            p99_ms?: number;
             /** @description The sum of auth, limit, attack, ban and invalid. */
             refused: number;
             /** @description All requests. */
