@@ -90,6 +90,7 @@ func (r *rig) play(command testkit.Command) {
 	r.awaitDelivery()
 
 	collector.Kill()
+	beforeOutage := len(r.statuses)
 	r.send()
 	r.awaitMetric("sluice_log_output_up", 0)
 
@@ -99,6 +100,27 @@ func (r *rig) play(command testkit.Command) {
 	r.awaitDelivery()
 	r.awaitMetric("sluice_log_output_up", 1)
 	r.awaitMetric("sluice_log_dropped_total", 0)
+	r.wantNoDuplicates(beforeOutage) // earlier ones may come twice, if the collector died before it confirmed them
+}
+
+// wantNoDuplicates checks that the collector has each item once, for the requests from first on.
+func (r *rig) wantNoDuplicates(first int) {
+	r.t.Helper()
+	counts := map[string]int{}
+	testkit.Eventually(r.t, testkit.Timeout, func() error {
+		items, err := r.received()
+		for _, it := range items {
+			counts[it.Kind+it.TraceID]++
+		}
+		return err
+	})
+	for i := first; i < len(r.statuses); i++ {
+		for _, kind := range []string{"Log", "Server", "Client"} {
+			if n := counts[kind+traceID(i)]; n != 1 {
+				r.t.Fatalf("request %d: the collector has %d items of kind %s, want 1", i, n, kind)
+			}
+		}
+	}
 }
 
 func traceID(request int) string { return fmt.Sprintf("4bf92f3577b34da6%016x", request) }
@@ -135,16 +157,28 @@ type item struct {
 	Resource, Attributes      map[string]any
 }
 
+// received returns what the collector has written. It fails while a line is still being written.
+func (r *rig) received() (items []item, _ error) {
+	for line := range bytes.Lines(must.Get(os.ReadFile(r.file))) {
+		var it item
+		if err := json.Unmarshal(line, &it); err != nil {
+			return nil, err
+		}
+		items = append(items, it)
+	}
+	return items, nil
+}
+
 // awaitDelivery waits until the collector has the access line and the spans of every request.
 func (r *rig) awaitDelivery() {
 	r.t.Helper()
 	testkit.Eventually(r.t, testkit.Timeout, func() error {
+		items, err := r.received()
+		if err != nil {
+			return err
+		}
 		got := map[string]item{}
-		for line := range bytes.Lines(must.Get(os.ReadFile(r.file))) {
-			var it item
-			if err := json.Unmarshal(line, &it); err != nil {
-				return err // the line is still being written
-			}
+		for _, it := range items {
 			got[it.Kind+it.TraceID] = it
 		}
 		for i, status := range r.statuses {
