@@ -82,6 +82,20 @@ func (s *Store) Search(ctx context.Context, q Query, inMemory func() []string) (
 	return found, err
 }
 
+// LastKnown is like [Store.Get], but answers from memory. It asks the database only while no objects are known.
+func (s *Store) LastKnown(ctx context.Context, kind, id string) (Object, error) {
+	if !s.hasLastKnown() {
+		return s.Get(ctx, kind, id)
+	}
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	o := s.lastKnown.get(kind, id)
+	if o.Body == nil {
+		return o, ErrAbsent
+	}
+	return o, nil
+}
+
 // Get returns the current object, or the last known one while the database is down. The error is ErrAbsent when
 // there is no such object, and ErrDown when no objects are known.
 func (s *Store) Get(ctx context.Context, kind, id string) (o Object, err error) {

@@ -37,6 +37,7 @@ func TestUIFindsALeakedKeyAndKeepsItOutOfURLs(t *testing.T) {
 	browser.Eval[any](p, recordURLs)
 	for name, text := range map[string]string{"own-key": own, "imported-key": imported, "lookalike-key": lookalike} {
 		visit(p, "/ui/keys")
+		p.Fill("Key, ID or name", "bystand")
 		p.Sees("bystander")
 		p.Fill("Key, ID or name", ` "Bearer `+text+`" `)
 		p.Gone("bystander")
@@ -85,4 +86,28 @@ func TestUIFindsALeakedKeyAndKeepsItOutOfURLs(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestUIKeepsTheFilterOfKeysUntilSignOut(t *testing.T) {
+	t.Parallel()
+	u := startUIWith(t, uiConfig)
+	p := u.open(t, "/ui/keys")
+	filterIs := func(want string) {
+		t.Helper()
+		p.Has("Key, ID or name")
+		if got := browser.Eval[string](p, `document.querySelector("main input").value`); got != want {
+			t.Errorf("the filter has %q, want %q", got, want)
+		}
+	}
+	p.Fill("Key, ID or name", "leaked")
+	p.Sees("No matching keys")
+	visit(p, "/ui/tiers")
+	p.Gone("No matching keys")
+	browser.Eval[any](p, "history.back(); 0")
+	filterIs("leaked")
+
+	p.Click("Sign out")
+	p.Fill("Token", u.token)
+	p.Click("Sign in")
+	filterIs("")
 }

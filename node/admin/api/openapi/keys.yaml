@@ -74,7 +74,7 @@ paths:
               additionalProperties: false
               properties:
                 q: {type: string, maxLength: 4096, description: "A whole key, also an imported one, or part of an id or of a name."}
-                exact: {type: boolean, description: "true: only a whole key or a whole id matches."}
+                exact: {type: boolean, description: "true: only a key or a whole id matches. The node answers from its memory, without state and last_used."}
       responses:
         "200": *keys
   /api/v1/keys/{id}:

@@ -2777,7 +2777,7 @@ export interface paths {
             requestBody: {
                 content: {
                     "application/json": {
-                        /** @description true: only a whole key or a whole id matches. */
+                        /** @description true: only a key or a whole id matches. The node answers from its memory, without state and last_used. */
                         exact?: boolean;
                         /** @description A whole key, also an imported one, or part of an id or of a name. */
                         q: string;

@@ -71,7 +71,7 @@ export function Search({ box }: { box: { current: HTMLInputElement | null } }) {
   return (
     <div class="search">
       <Icon name="search" />
-      <input ref={box} type="text" enterkeyhint="search" value={text} placeholder="Search tenant, email, key, request ID, IP or route" aria-label="Search"
+      <input ref={box} type="text" enterkeyhint="search" value={text} placeholder="Search tenant, email, key ID, request ID, IP or route" aria-label="Search"
         role="combobox" aria-expanded={shown} aria-controls={id} aria-autocomplete="list" aria-activedescendant={shown ? `${id}-${at}` : undefined}
         autocomplete="off" spellcheck={false}
         onInput={(e) => setText(e.currentTarget.value)} onFocus={() => setOpen(true)} onBlur={() => setOpen(false)} onKeyDown={pressed} />

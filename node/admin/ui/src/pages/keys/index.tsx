@@ -2,7 +2,7 @@ import { useEffect, useState } from "preact/hooks";
 import { type PageProps, useHref, useQuery } from "../../address";
 import { api, ok } from "../../api/client";
 import { Command, Empty, Filters, Find, Icon, Table, TextFilter, type Column } from "../../kit";
-import { may } from "../../session";
+import { may, operator } from "../../session";
 import { NewKey } from "./change";
 import { KeyState, keyColumns, type Key } from "./key";
 import { OneKey } from "./one";
@@ -15,9 +15,19 @@ export function Keys({ id }: PageProps) {
   return id ? <OneKey id={id} /> : <KeyList />;
 }
 
+/** The list's last filters, for the way back to it. They are forgotten when the operator's session ends. */
+let kept: { who: string | undefined; tenant: string | undefined; q: string } | undefined;
+operator.subscribe(() => {
+  if (kept?.who !== operator.get()?.name) kept = undefined;
+});
+
 function KeyList() {
   const [{ q: linked, tenant }, setQuery] = useQuery();
-  const [q, setQ] = useState(linked ?? ""); // it may be an imported key, so it is not kept in the address
+  const last = kept?.tenant === tenant ? kept?.q : undefined;
+  const [q, setQ] = useState(linked ?? last ?? ""); // it may be an imported key, so it is not kept in the address
+  useEffect(() => {
+    kept = { who: operator.get()?.name, tenant, q };
+  }, [tenant, q]);
   useEffect(() => {
     if (!linked) return;
     setQ(linked);
