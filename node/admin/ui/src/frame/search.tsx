@@ -111,7 +111,8 @@ async function keys(text: string, href: Href, signal: AbortSignal): Promise<Hit[
   const page = await searchKeys(text, { limit: 1 }, signal, true).catch(() => undefined); // the rest works without the database
   const key = page?.items[0];
   const id = key?.id ?? searchText(text);
-  const requests = { kind: "requests with this key", text: id, href: href("/requests", undefined, { key: id }) };
+  // A search for the text also finds the requests in which the key was rejected.
+  const requests = { kind: "requests with this key", text: id, href: href("/requests", undefined, { q: id }) };
   if (key) return [{ kind: "API key", text: key.name, href: href("/keys", id) }, requests];
   return id === text ? [] : [requests];
 }

@@ -11,12 +11,11 @@ export function rangeOf({ began, fired, since }: Schema<"Alert">): Query {
 
 /** The filters of the page Requests for the failed or slow requests behind an alert. undefined: it is of another kind. */
 export function requestsOf(alert: Schema<"Alert">): Query | undefined {
-  const { kind, value, usual = 0, labels: { route, tenant, operation } = {} } = alert;
+  const { kind, command = "", labels: { route, tenant, operation, service } = {} } = alert;
+  if (service && !route && !tenant && !operation) return undefined; // the logs have no filter by service
   const subject = { ...rangeOf(alert), route: route === noRoute ? undefined : route, tenant, operation };
-  // As in the link of a notification, requests that are nearly as slow are listed too.
-  const slow = (seconds: number) => ({ ...subject, slower_than: String(Math.ceil(seconds * 800)) });
   if (kind.startsWith("error_")) return { ...subject, status: "5xx" };
   if (kind === "client_errors") return { ...subject, status: "4xx" };
-  if (kind === "latency_rise") return slow(value * usual);
-  return /^p\d+$/.test(kind) ? slow(value) : undefined;
+  const slow = /--slower-than (\d+)ms/.exec(command)?.[1]; // only the node knows the rule's threshold
+  return slow ? { ...subject, slower_than: slow } : undefined;
 }

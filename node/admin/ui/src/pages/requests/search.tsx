@@ -57,7 +57,7 @@ export function Search() {
         <p><Badge state="warn">Incomplete</Badge> {missing.length > 0 && `${missing.join(", ")} did not respond. `}
           {sample && "Only recent requests are shown, because the access log is not written to a file. Set logs.access.file to search further back."}</p>
       )}
-      {filtered && !counts.error && <Shares key={key} filter={asked} every={live ? 10_000 : 0} />}
+      {filtered && !counts.error && <Shares key={key} filter={asked} every={live ? 60_000 : 0} />}
       {!counts.error && (!counts.data ? <Skeleton lines={6} /> : counts.data.total.requests > 0 && (
         <CountsChart counts={counts.data} label="Requests" note={<Counted counts={counts.data} />} series={[
           { label: "all", of: (t) => t.requests, area: true },

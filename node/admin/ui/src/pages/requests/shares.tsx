@@ -18,7 +18,7 @@ export function Shares({ filter, every }: { filter: object; every: number }) {
       {(counts) => (
         <>
           <TopValues counts={counts} />
-          {counts.missing.length > 0 && <p class="rest">The logs of {counts.missing.join(", ")} were not counted.</p>}
+          {counts.missing.length > 0 && <p class="rest">The logs of {counts.missing.join(", ")} were not counted (down, or an older version).</p>}
         </>
       )}
     </Loaded>

@@ -97,6 +97,9 @@ export function EndpointList({ endpoints: { of, load, items, rise } }: { endpoin
       ) : (
         <>
           <EndpointTable heading={of.tenant && "Route"} rows={items.map(row)} first={rows} />
+          {items.some((e) => e.operation) && (
+            <p class="rest">Paths outside the OpenAPI document are not listed. <a href={href("/requests", undefined, { route: of.route, status: "5xx" })}>View all errors</a></p>
+          )}
           {!of.tenant && undescribed.length > 0 && (
             <EndpointsHint>No endpoint is known for {undescribed.length > 1 ? `${undescribed.length} services` : `the service ${undescribed.join()}`}.</EndpointsHint>
           )}

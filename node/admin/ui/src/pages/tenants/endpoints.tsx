@@ -10,10 +10,10 @@ const top = 100;
 
 /** A tenant's endpoints. They are counted in the access logs, because no metric has both tenant and endpoint. */
 export function TenantEndpoints({ tenant }: { tenant: string }) {
-  const { since, until, within } = useRange();
+  const { since, until, within, seconds } = useRange();
   const load = useLoad((signal) => ok(api.GET("/api/v1/requests:count", {
     params: { query: { tenant, by: "operation", order: "failed", top, since, until } }, signal,
-  })), [tenant, since, until], { every: 30_000 });
+  })), [tenant, since, until], { every: until || seconds > 3600 ? 0 : 30_000 }); // each count reads the logs of all nodes
   return (
     <section class="tenant-part">
       <header><h2>Endpoints <small>{within}</small></h2></header>
@@ -40,12 +40,17 @@ function Operations({ counts, tenant }: { counts: Counts; tenant: string }) {
   rows.sort((a, b) => errors(b) - errors(a) || (b.p95_ms ?? 0) - (a.p95_ms ?? 0));
   const total = counts.by_total?.operation ?? 0;
   const unnamed = counts.total.requests - rows.reduce((sum, e) => sum + e.requests, 0);
+  const unnamedFailed = counts.total.failed - (counts.by.operation ?? []).reduce((sum, e) => sum + e.failed, 0);
   return (
     <>
       {rows.length > 0 && <EndpointTable rows={rows} first={8} />}
+      {rows.length > 0 && <p class="rest">These times include the whole response, so a stream takes longer here than on the overview.</p>}
       <Rest shown={rows.length} total={total}>These have the most errors and requests.</Rest>
       {unnamed > 0 && total === rows.length && (
-        <EndpointsHint>No endpoint is known for {exact(unnamed)} of {exact(counts.total.requests)} requests.</EndpointsHint>
+        <EndpointsHint>
+          No endpoint is known for {exact(unnamed)} of {exact(counts.total.requests)} requests.
+          {unnamedFailed > 0 && <> <a href={href("/requests", undefined, { tenant, kind: "failed" })}>{exact(unnamedFailed)} of them failed</a>.</>}
+        </EndpointsHint>
       )}
     </>
   );
@@ -57,7 +62,7 @@ function Gaps({ counts: { complete, sample, missing, since } }: { counts: Counts
   return (
     <p class="rest">
       <Badge state="warn">Incomplete</Badge>
-      {missing.length > 0 && ` The logs of ${missing.join(", ")} were not counted.`}
+      {missing.length > 0 && ` The logs of ${missing.join(", ")} were not counted (down, or an older version).`}
       {!complete && <> Requests before <Time at={since} /> were not counted.</>}
       {sample && <> Only a sample of recent requests was counted. Set <code>logs.access.file</code> to count all.</>}
     </p>

@@ -56,6 +56,8 @@ export interface Rejections {
   items: readonly Cause[];
   /** The logs do not have all requests. */
   sample: boolean;
+  /** The count ran out of time, or lacks a node. */
+  cut: boolean;
 }
 
 /** What has rejected a tenant's requests in the time range, the most frequent first. */
@@ -68,7 +70,8 @@ export function useRejections(tenant: string, { since, until }: Range): Load<Rej
       const [part = "", ...name] = value.split(" ");
       return { part, id: name.join(" "), requests };
     });
-    return { items, sample: counts.sample || !counts.complete };
+    const cut = !counts.complete || counts.missing.length > 0;
+    return { items, cut, sample: counts.sample || cut };
   }, [tenant, since, until], { every: until && Date.parse(until) < Date.now() ? 0 : 15_000 });
 }
 

@@ -76,7 +76,7 @@ function Last({ tenant, range: { since, until }, cause }: { tenant: string; rang
   const grep = `"limit":${JSON.stringify(logged)}`.replaceAll(/[$()*+.?[\\\]^{|}]/g, "\\$&");
   const load = useLoad((signal) => ok(api.GET("/api/v1/logs/{log}", {
     params: { path: { log: "access" }, query: { tenant, status: "429", grep, since, until, scope: "cluster", memory: true, limit: 20 } }, signal,
-  })), [tenant, grep, since, until], { every: until ? 0 : 15_000 });
+  })), [tenant, grep, since, until], { every: until ? 0 : 60_000 });
   const line = (load.data?.items as Line[] | undefined)?.find((l) => {
     const { part, id } = causeOf(l);
     return l.origin !== "upstream" && part === cause.part && (logged !== "key" || id === cause.id);
@@ -91,5 +91,6 @@ export function YesterdaysRejections({ tenant, applied }: Pick<CausesProps, "ten
   const range = between(since, until);
   const { data, error, reload } = useRejections(tenant, range);
   if (error) return <Failure error={error} retry={reload} />;
+  if (data?.cut && data.items.length === 0) return <p class="rest">Not all of yesterday's logs could be searched for rate-limited requests.</p>;
   return data ? <RejectionCauses tenant={tenant} range={range} rejections={data} applied={applied} /> : null;
 }
