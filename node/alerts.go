@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"net/url"
@@ -155,16 +154,16 @@ func (a *alerts) measure(ctx context.Context, periods alert.Periods) *alert.Meas
 }
 
 // searchLog returns the newest matching requests of all nodes. A node without a log file searches those in its memory.
-func (a *alerts) searchLog(ctx context.Context, conditions url.Values, limit int) ([]json.RawMessage, error) {
+func (a *alerts) searchLog(ctx context.Context, conditions url.Values, limit int) (alert.LogLines, error) {
 	q := logapi.Query{Log: "access", Conditions: maps.Clone(conditions)}
 	q.Conditions.Set("memory", "true")
 	q.Conditions.Set("health_checks", "false")
 	q.Conditions.Set("limit", strconv.Itoa(limit))
 	page, err := logapi.SearchNodes(ctx, a.app.explainer.LogNodes(), q, limit, "")
 	if err != nil {
-		return nil, err
+		return alert.LogLines{}, err
 	}
-	return page.Items, nil
+	return alert.LogLines{Lines: page.Items, Missing: len(page.Missing) > 0, Sampled: page.Sample}, nil
 }
 
 // driftSignals counts the configurations of each version beyond the first. Versions are not compared, because each has

@@ -16,6 +16,8 @@ type truth struct {
 	cause    []string // the first notification names all of these
 	shown    []string // and its command shows these
 	affected []string // tenants that a notification may call affected
+	beside   []string // what else the culprit's requests have, so that the command may show it
+	further  int      // how many alerts may be sent beside the first
 	lead     string   // if not empty, a notification begins with this
 }
 
@@ -35,7 +37,9 @@ func (p *platform) judge(lasts time.Duration, is truth) {
 		innocent = append(innocent, c.tenant)
 	}
 	innocent = slices.DeleteFunc(innocent, func(name string) bool { return slices.Contains(is.cause, name) })
+	alerts := 0 // an on-call service opens an incident for each
 	for _, n := range sent {
+		alerts += len(n.Alerts)
 		for _, a := range n.Alerts {
 			p.t.Logf("after %s, %s: %s\n%s\n%s", n.Time.Sub(began).Round(time.Second), n.Rule, a.Summary, a.Command, a.URL)
 			for _, name := range innocent {
@@ -46,6 +50,9 @@ func (p *platform) judge(lasts time.Duration, is truth) {
 			}
 		}
 	}
+	if alerts > 1+is.further {
+		p.t.Errorf("%d alerts were sent, want at most %d", alerts, 1+is.further)
+	}
 	if !slices.ContainsFunc(sent, func(n notification) bool { return strings.HasPrefix(n.Summary, is.lead) }) {
 		p.t.Errorf("no notification begins with %q", is.lead)
 	}
@@ -54,7 +61,20 @@ func (p *platform) judge(lasts time.Duration, is truth) {
 	if strings.HasPrefix(command, "sluice logs") {
 		command += " -o json" // only a terminal gets the columns with the address and the rejected key
 	}
-	p.wantIn(p.run(command), is.shown...)
+	output := p.run(command)
+	p.wantIn(output, is.shown...)
+	involved := slices.Concat(is.cause, is.affected, is.beside)
+	bystanders := slices.Clone(endpoints)
+	for _, c := range customers {
+		if !slices.Contains(involved, c.tenant) {
+			bystanders = append(bystanders, c.tenant, c.address)
+		}
+	}
+	for _, name := range bystanders {
+		if !slices.Contains(involved, name) && strings.Contains(output, name) {
+			p.t.Errorf("%s shows the bystander %s:\n%.1500s", command, name, output)
+		}
+	}
 }
 
 func (p *platform) wantIn(text string, parts ...string) {
@@ -83,7 +103,7 @@ func TestIncident_ADeployBreaksOneEndpointForAll(t *testing.T) {
 		all = append(all, c.tenant)
 	}
 	for name, is := range map[string]truth{
-		"rare": {cause: []string{"/checkout"}, shown: []string{"/checkout", "500"}, affected: all, lead: "GET /checkout"},
+		"rare": {cause: []string{"/checkout"}, shown: []string{"/checkout", "500"}, affected: all, lead: "GET /checkout", further: 1},
 		"busy": {cause: []string{"/orders/{id}", "6 tenants"}, shown: []string{"/orders/", "500"}, affected: all},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -129,10 +149,10 @@ func TestIncident_AKeyLeaks(t *testing.T) {
 		}
 		id := key[1]
 		p.repeat(12_000, func(*rand.Rand) { p.get("/api/items", thief, key[0]) })
-		p.judge(12*time.Minute, truth{cause: []string{"hooli", id, thief}, shown: []string{id}})
+		p.judge(12*time.Minute, truth{cause: []string{"hooli", id, thief}, shown: []string{id, thief}})
 
 		p.run("sluice key delete " + id + " --reason leaked")
-		p.judge(3*time.Minute, truth{cause: []string{"rejected", thief}, shown: []string{id}})
+		p.judge(3*time.Minute, truth{cause: []string{"rejected", thief}, shown: []string{id, thief}, beside: []string{"/items"}})
 	})
 }
 
@@ -143,7 +163,8 @@ func TestIncident_AScan(t *testing.T) {
 			folders := []string{"/wp-admin", "/.git", "/backup", "/cgi-bin", "/api"}
 			p.get(fmt.Sprintf("%s/%x.php", folders[random.IntN(len(folders))], random.Uint32()), scanner, "")
 		})
-		p.judge(4*time.Minute, truth{cause: []string{"scan", scanner}, shown: []string{".php", scanner}})
+		// Its requests below /api get 401, which has an alert of its own.
+		p.judge(4*time.Minute, truth{cause: []string{"scan", scanner}, shown: []string{".php", scanner}, further: 1})
 
 		p.run("sluice ban create " + scanner + " --for 1h --reason scanner")
 		p.judge(3*time.Minute, truth{cause: []string{"stop", scanner}, shown: []string{scanner}})

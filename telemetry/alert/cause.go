@@ -9,13 +9,18 @@ import (
 
 // assignCauses sets the cause of each alert that another one explains, so that one failure leads to one
 // message. An alert of lower severity is not a cause, because it may have other receivers.
-func assignCauses(alerts map[string]*Alert, services map[string]string) {
+func assignCauses(alerts map[string]*Alert, services map[string]string, m *Measurements) {
 	all := slices.DeleteFunc(slices.Collect(maps.Values(alerts)), func(a *Alert) bool { return a == nil })
-	tenants := map[string]int{} // number of tenants with failing requests, by service
-	for _, a := range all {
-		if a.isOpen() && a.Kind == ErrorRate && a.Labels["tenant"] != "" {
-			tenants[serviceOf(a, services)]++
+	tenants := failingTenants(all, services)
+	confined := newConfinement(m, services)
+	explains := func(b, a *Alert) bool {
+		if !causes(b, a, services, tenants) {
+			return false
 		}
+		if b.subject() == "tenant" && a.subject() == "operation" {
+			return tenants[serviceOf(a, services)] <= 1 && confined.toTenant(b, a)
+		}
+		return true
 	}
 	for id, a := range alerts {
 		if a == nil {
@@ -25,7 +30,7 @@ func assignCauses(alerts map[string]*Alert, services map[string]string) {
 		for _, b := range all {
 			if b.ID != a.ID && (b.isOpen() || a.outlasts(b)) && !a.startedAt().After(b.startedAt().Add(causeWithin)) &&
 				rank(b.Severity) >= rank(a.Severity) &&
-				(cause == "" || b.Rule < cause) && causes(b, a, services, tenants) {
+				(cause == "" || b.Rule < cause) && explains(b, a) {
 				cause = b.Rule
 			}
 		}
@@ -35,6 +40,20 @@ func assignCauses(alerts map[string]*Alert, services map[string]string) {
 			alerts[id] = &withCause
 		}
 	}
+}
+
+// failingTenants counts the tenants whose error rate has an open alert, by service.
+func failingTenants(all []*Alert, services map[string]string) map[string]int {
+	counts := map[string]int{}
+	seen := map[[2]string]bool{}
+	for _, a := range all {
+		service, tenant := serviceOf(a, services), a.Labels["tenant"]
+		if key := [2]string{service, tenant}; a.isOpen() && a.Kind == ErrorRate && tenant != "" && !seen[key] {
+			seen[key] = true
+			counts[service]++
+		}
+	}
+	return counts
 }
 
 // isOpen reports whether the alert is pending, firing or recovering.
@@ -56,11 +75,10 @@ func serviceOf(a *Alert, services map[string]string) string {
 	return cmp.Or(a.Labels["service"], services[a.Labels["route"]])
 }
 
-// fewTenants is the largest number of failing tenants whose alerts are sent beside that of the operation. They never
-// explain it, because it may also fail for tenants who stay below their thresholds.
+// fewTenants is the largest number of failing tenants whose alerts are sent beside that of the operation.
 const fewTenants = 2
 
-// causes reports whether b explains a.
+// causes reports whether b can explain a, by their kinds and labels.
 func causes(b, a *Alert, services map[string]string, tenants map[string]int) bool {
 	switch a.Kind {
 	case ErrorRate:
@@ -73,8 +91,10 @@ func causes(b, a *Alert, services map[string]string, tenants map[string]int) boo
 		}
 		ofTenant, ofOperation := a.Labels["tenant"] != "", a.Labels["operation"] != ""
 		switch {
-		case b.Kind != ErrorRate, !ofTenant && !ofOperation, b.Labels["tenant"] != "":
+		case b.Kind != ErrorRate, !ofTenant && !ofOperation:
 			return false
+		case b.Labels["tenant"] != "":
+			return ofOperation
 		case b.Labels["operation"] != "":
 			return ofTenant && tenants[service] > fewTenants
 		}

@@ -53,7 +53,7 @@ func TestOneCauseGivesOneMessage(t *testing.T) {
 		for _, a := range c.alerts {
 			all[a.ID] = a
 		}
-		assignCauses(all, services)
+		assignCauses(all, services, new(Measurements))
 		var notified []string
 		for _, a := range all {
 			if a != nil && !silenced(nil, a) {

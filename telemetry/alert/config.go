@@ -54,3 +54,21 @@ func Compile(doc *conf.Document, database map[string]string) (c *Config, invalid
 	}
 	return c, invalid
 }
+
+// configured returns a copy of the alert with what its texts and searches need of the configuration.
+func (c *Config) configured(stored *Alert) *Alert {
+	a := *stored
+	if i := slices.IndexFunc(c.Rules, func(r Rule) bool { return r.Name == a.Rule && r.Kind == a.Kind }); i >= 0 {
+		a.fire = c.Rules[i].Fire
+	}
+	if a.Labels["operation"] == "" {
+		return &a
+	}
+	for _, service := range c.Services {
+		if service != "" && service != a.Labels["service"] {
+			a.namesService = true
+			break
+		}
+	}
+	return &a
+}

@@ -50,7 +50,7 @@ type Options struct {
 	HourRate func(ctx context.Context, began time.Time) (float64, bool)
 
 	// SearchLog returns the newest lines of the cluster's access log that meet conditions of the admin API. It may be nil.
-	SearchLog func(ctx context.Context, conditions url.Values, limit int) ([]json.RawMessage, error)
+	SearchLog func(ctx context.Context, conditions url.Values, limit int) (LogLines, error)
 
 	Node string           // this node's name, for receivers
 	Now  func() time.Time // Default: time.Now
@@ -147,11 +147,11 @@ func (e *Evaluator) evaluate(ctx context.Context, c *Config) {
 			next[id] = was.end(now)
 		}
 	}
-	assignCauses(next, c.Services)
+	assignCauses(next, c.Services, measured)
 	for id, a := range next {
 		e.write(id, known[id], a, now, c)
 	}
-	e.gatherEvidence(ctx, next, now)
+	e.gatherEvidence(ctx, c, next, now)
 	if truncated != "" && !e.truncated {
 		e.o.Log.Warn("a rule has too many alerts; only the worst are kept", "rule", truncated, "most", maxPerRule)
 	}
@@ -183,7 +183,7 @@ func (e *Evaluator) write(id string, was, next *Alert, now time.Time, c *Config)
 				level = slog.LevelDebug
 			}
 			e.o.Log.Log(context.Background(), level, "alert",
-				"rule", next.Rule, "state", string(next.State), "summary", next.Summary())
+				"rule", next.Rule, "state", string(next.State), "summary", c.configured(next).Summary())
 		}
 	}
 	if err != nil {
@@ -214,6 +214,7 @@ type View struct {
 
 // view adds what is not stored with the alert.
 func (e *Evaluator) view(c *Config, a *Alert, silences []Silence, found map[string]*evidence) View {
+	a = c.configured(a)
 	s := View{
 		Alert: *a, Summary: a.Summary(), Command: a.Command(), Runbook: a.Runbook(), URL: c.pageURL(a),
 		Silenced: matched(silences, a),

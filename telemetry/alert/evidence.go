@@ -28,9 +28,8 @@ type evidence struct {
 // Bounds of the work for evidence.
 const (
 	evidenceLines   = 200
-	evidenceSpan    = 3 * time.Minute // how far back the log is read, unless the alert's value covers more
-	evidenceAlerts  = 4               // in one evaluation
-	evidenceTimeout = time.Second     // in one evaluation
+	evidenceAlerts  = 4           // in one evaluation
+	evidenceTimeout = time.Second // in one evaluation
 	evidenceRefresh = 2 * time.Minute
 )
 
@@ -39,17 +38,49 @@ const (
 	commonShare = 0.8
 	// leastLines is the smallest number of requests that can have something in common.
 	leastLines = 3
+	// burstSpan is the time within which one tenant's burst may displace the lines of all others.
+	burstSpan = 10 * time.Second
 	// scanPaths is the number of different paths that looks like a scan, as by the detector's default.
 	scanPaths = 30
 )
 
+// LogLines is the result of a search in the access log.
+type LogLines struct {
+	Lines   []json.RawMessage // the newest first
+	Missing bool              // a node did not respond
+	Sampled bool              // a node has kept only some of its successful requests
+}
+
+// excerpt is the logged requests behind an alert, the newest first.
+type excerpt struct {
+	requests []loggedRequest
+	until    time.Time
+	hasGaps  bool // so nobody may be singled out
+}
+
+func (x excerpt) isCut() bool { return len(x.requests) >= evidenceLines }
+
+func (x excerpt) isBurst() bool {
+	return x.isCut() && x.requests[0].Time.Sub(x.requests[len(x.requests)-1].Time) < burstSpan
+}
+
+// counted words a number that was counted in the excerpt.
+func (x excerpt) counted(n int, noun string) string {
+	if x.hasGaps || x.isCut() {
+		return "at least " + counted(float64(n), noun)
+	}
+	return counted(float64(n), noun)
+}
+
 // loggedRequest has the fields of a line of the access log that evidence uses.
 type loggedRequest struct {
-	Tenant    string `json:"tenant"`
-	Operation string `json:"operation"`
-	Path      string `json:"path"`
-	Address   string `json:"client_ip"`
-	Key       string `json:"key_id"` // only of a verified key, so that a stranger cannot have one named
+	Time      time.Time `json:"time"`
+	Service   string    `json:"service"`
+	Tenant    string    `json:"tenant"`
+	Operation string    `json:"operation"`
+	Path      string    `json:"path"`
+	Address   string    `json:"client_ip"`
+	Key       string    `json:"key_id"` // only of a verified key, so that a stranger cannot have one named
 }
 
 func tenantOf(r *loggedRequest) string    { return r.Tenant }
@@ -65,8 +96,9 @@ func (e *Evaluator) allEvidence() map[string]*evidence {
 	return decode[evidence](e.o.Replicated.All(evidenceKind))
 }
 
-// gatherEvidence reads the log for the alerts that are sent, first for those without any evidence.
-func (e *Evaluator) gatherEvidence(ctx context.Context, alerts map[string]*Alert, now time.Time) {
+// gatherEvidence reads the log for the alerts that are sent, first for those without any evidence. Of these,
+// tenants' alerts come first, because their labels lack the endpoint.
+func (e *Evaluator) gatherEvidence(ctx context.Context, c *Config, alerts map[string]*Alert, now time.Time) {
 	if e.o.SearchLog == nil {
 		return
 	}
@@ -76,12 +108,14 @@ func (e *Evaluator) gatherEvidence(ctx context.Context, alerts map[string]*Alert
 	for _, a := range alerts {
 		isSent := a != nil && a.State == Firing && a.Cause == ""
 		if isSent && a.logConditions(now) != nil && now.Sub(readAt(a)) >= evidenceRefresh {
-			due = append(due, a)
+			due = append(due, c.configured(a))
 		}
 	}
+	ofTenant := func(a *Alert) int { return min(len(a.Labels["tenant"]), 1) }
 	slices.SortFunc(due, func(a, b *Alert) int {
 		byLabels := strings.Compare(labelsText(a.Labels), labelsText(b.Labels)) // the order in a notification
-		return cmp.Or(readAt(a).Compare(readAt(b)), rank(b.Severity)-rank(a.Severity), byLabels)
+		bySeverity := rank(b.Severity) - rank(a.Severity)
+		return cmp.Or(readAt(a).Compare(readAt(b)), ofTenant(b)-ofTenant(a), bySeverity, byLabels)
 	})
 	ctx, cancel := context.WithTimeout(ctx, evidenceTimeout)
 	defer cancel()
@@ -89,7 +123,12 @@ func (e *Evaluator) gatherEvidence(ctx context.Context, alerts map[string]*Alert
 		if ctx.Err() != nil {
 			return
 		}
-		found := e.evidenceOf(ctx, a, now)
+		found, err := e.evidenceOf(ctx, a, now)
+		if err != nil {
+			e.o.Log.Info("an alert lacks new details, because the access log could not be read",
+				"rule", a.Rule, "error", err)
+			found = *cmp.Or(known[a.evidenceKey()], new(evidence))
+		}
 		found.At = now
 		if err := e.set(evidenceKind, a.evidenceKey(), found, now.Add(keepActive)); err != nil {
 			e.o.Log.Warn("the details of an alert could not be stored", "rule", a.Rule, "error", err)
@@ -120,102 +159,114 @@ func (a *Alert) logConditions(now time.Time) url.Values {
 			return nil // the search would find the requests of others
 		case value == "":
 		case label == "operation":
-			q.Set("grep", operationPattern(value))
+			q.Set("grep", operationPattern(value, a.filter("service")))
 		default:
 			q.Set(label, value)
 		}
 	}
-	span := max(evidenceSpan, time.Duration(a.Seconds)*time.Second)
+	measured := cmp.Or(time.Duration(a.Seconds)*time.Second, time.Minute)
+	span := max(measured, a.fire.For) // the fault has lasted for at least the rule's "for"
 	q.Set("since", now.Add(-span).Format(time.RFC3339))
 	return q
 }
 
 // operationPattern selects the lines of an operation, also on nodes of 0.8.0, which lack that condition.
-func operationPattern(name string) string {
-	return regexp.QuoteMeta(`"operation":"` + telemetry.LoggedName(name) + `"`)
+func operationPattern(name, service string) string {
+	if service == "" {
+		return fieldPattern("operation", name)
+	}
+	return fieldPattern("operation", name) + ".*" + fieldPattern("service", service)
 }
 
-func (e *Evaluator) readLog(ctx context.Context, a *Alert, conditions url.Values) (requests []loggedRequest) {
-	lines, err := e.o.SearchLog(ctx, conditions, evidenceLines)
-	if err != nil {
-		e.o.Log.Info("an alert lacks details, because the access log could not be read", "rule", a.Rule, "error", err)
-	}
-	for _, line := range lines {
+func fieldPattern(field, name string) string {
+	return regexp.QuoteMeta(`"` + field + `":"` + telemetry.LoggedName(name) + `"`)
+}
+
+func (e *Evaluator) readLog(ctx context.Context, a *Alert, conditions url.Values, now time.Time) (excerpt, error) {
+	found, err := e.o.SearchLog(ctx, conditions, evidenceLines)
+	x := excerpt{until: now, hasGaps: found.Missing || found.Sampled && a.isAboutLatency()}
+	for _, line := range found.Lines {
 		var r loggedRequest
 		if json.Unmarshal(line, &r) == nil {
-			requests = append(requests, r)
+			x.requests = append(x.requests, r)
 		}
 	}
-	return requests
+	return x, err
 }
 
-func (e *Evaluator) evidenceOf(ctx context.Context, a *Alert, now time.Time) evidence {
+func (e *Evaluator) evidenceOf(ctx context.Context, a *Alert, now time.Time) (evidence, error) {
 	conditions := a.logConditions(now)
-	requests := e.readLog(ctx, a, conditions)
+	x, err := e.readLog(ctx, a, conditions, now)
 	switch {
-	case len(requests) < leastLines:
-		return evidence{}
+	case err != nil, len(x.requests) < leastLines:
+		return evidence{}, err
 	case a.Kind != ErrorRate && a.Kind != ErrorRise && !a.isAboutLatency():
-		return describeSenders(a, requests)
+		return describeSenders(a, x), nil
 	}
-	text := sentenceAbout(requests, whereAndWhom(a, requests))
+	text := x.sentence(a, whereAndWhom(a, x))
 	if a.Labels["tenant"] == "" {
-		return evidence{Text: text}
+		return evidence{Text: text}, nil
 	}
 	// The tenant may be only the first of many to cross the rule's threshold.
 	conditions.Del("tenant")
-	if operation, _ := common(requests, operationOf); operation != "" {
-		conditions.Set("grep", operationPattern(operation))
+	if operation, _ := common(x.requests, operationOf); operation != "" {
+		service, _ := common(x.requests, func(r *loggedRequest) string { return r.Service })
+		conditions.Set("grep", operationPattern(operation, service))
 	}
-	others := tally(e.readLog(ctx, a, conditions), tenantOf)
+	ofAll, err := e.readLog(ctx, a, conditions, now)
+	others := tally(ofAll.requests, tenantOf)
 	delete(others, a.Labels["tenant"])
 	if len(others) > 0 {
-		text = clauses(text, counted(float64(len(others)), "other tenant")+" had such requests too")
+		text = clauses(text, ofAll.counted(len(others), "other tenant")+" had such requests too")
 	}
-	return evidence{Text: text}
+	return evidence{Text: text}, err
 }
 
 // whereAndWhom describes the endpoints and the tenants of the requests, as far as the alert's labels do not.
-func whereAndWhom(a *Alert, requests []loggedRequest) (facts []string) {
+func whereAndWhom(a *Alert, x excerpt) (f facts) {
 	if a.Labels["operation"] == "" {
-		if operation, amount := common(requests, operationOf); operation != "" {
-			facts = append(facts, amount+" went to "+humanize.Shorten(operation, maxLabel))
-		} else if n := len(tally(requests, operationOf)); n > 1 {
-			facts = append(facts, fmt.Sprintf("they went to %d endpoints", n))
+		if operation, amount := common(x.requests, operationOf); operation != "" {
+			f.shares = append(f.shares, amount+" went to "+humanize.Shorten(operation, maxLabel))
+		} else if n := len(tally(x.requests, operationOf)); n > 1 {
+			f.spread = append(f.spread, "went to "+x.counted(n, "endpoint"))
 		}
 	}
 	if a.Labels["tenant"] == "" {
 		// A large tenant has most failures of a fault that hits all, so a tenant is named only beside their number.
-		n := len(tally(requests, tenantOf))
-		tenant, amount := common(requests, tenantOf)
+		n := len(tally(x.requests, tenantOf))
+		tenant, amount := common(x.requests, tenantOf)
 		if n > 1 {
-			facts = append(facts, fmt.Sprintf("%d tenants are affected", n))
+			f.spread = append(f.spread, "affected "+x.counted(n, "tenant"))
 		}
-		if tenant != "" && n <= fewTenants {
-			facts = append(facts, amount+" were for tenant "+humanize.Shorten(tenant, maxLabel))
+		if tenant != "" && n <= fewTenants && !x.hasGaps && !x.isBurst() {
+			f.shares = append(f.shares, amount+" were for tenant "+humanize.Shorten(tenant, maxLabel))
 		}
 	}
-	return facts
+	return f
 }
 
 // describeSenders describes who has sent rejected requests.
-func describeSenders(a *Alert, requests []loggedRequest) (found evidence) {
-	var facts []string
-	address, amount := common(requests, addressOf)
-	if address != "" {
-		facts = append(facts, amount+" came from "+address)
+func describeSenders(a *Alert, x excerpt) (found evidence) {
+	var f facts
+	if a.Kind == ClientErrors {
+		f = whereAndWhom(a, x)
 	}
-	if key, amount := common(requests, keyOf); key != "" {
-		facts = append(facts, amount+" used the key "+key)
+	if x.hasGaps {
+		return evidence{Text: x.sentence(a, f)}
+	}
+	if key, amount := common(x.requests, keyOf); key != "" {
+		f.shares = append(f.shares, amount+" used the key "+key)
 		found.ByKey = true
 	}
-	if a.Kind == ClientErrors {
-		facts = append(facts, whereAndWhom(a, requests)...)
-		if address != "" && looksLikeScan(requests, address) {
-			found.Scanner = address
-		}
+	// Receivers are third parties. They get the address of a customer over its limit only if a key may have leaked.
+	address, amount := common(x.requests, addressOf)
+	if address != "" && (a.Kind != LimitViolations || found.ByKey) {
+		f.shares = append(f.shares, amount+" came from "+address)
 	}
-	found.Text = sentenceAbout(requests, facts)
+	if a.Kind == ClientErrors && looksLikeScan(x.requests, address) {
+		found.Scanner = address
+	}
+	found.Text = x.sentence(a, f)
 	return found
 }
 
@@ -233,11 +284,33 @@ func looksLikeScan(requests []loggedRequest, address string) bool {
 	return len(roots) >= leastRoots && len(tally(unknown, pathOf)) >= scanPaths
 }
 
-func sentenceAbout(requests []loggedRequest, facts []string) string {
-	if len(facts) == 0 {
-		return ""
+// facts are the parts of a sentence about an excerpt.
+type facts struct {
+	shares []string // such as "all went to GET /x"
+	spread []string // such as "affected 6 tenants"
+}
+
+func (x excerpt) sentence(a *Alert, f facts) string {
+	what := "rejected requests"
+	switch {
+	case a.Kind == ErrorRate, a.Kind == ErrorRise:
+		what = "failed requests"
+	case a.isAboutLatency():
+		what = "requests slower than " + duration(float64(a.slowMS())/1000)
 	}
-	return fmt.Sprintf("the last %d in the log: %s", len(requests), strings.Join(facts, ", "))
+	subject := fmt.Sprintf("%d %s until %s UTC", len(x.requests), what, x.until.UTC().Format("15:04"))
+	if x.isCut() {
+		subject = "the last " + subject
+	}
+	text := ""
+	if len(f.shares) > 0 {
+		text = "of " + subject + ", " + strings.Join(f.shares, " and ")
+		subject = "these requests"
+	}
+	if len(f.spread) > 0 {
+		text = clauses(text, subject+" "+strings.Join(f.spread, " and "))
+	}
+	return text
 }
 
 // tally counts the requests by a field, without those in which it is empty.

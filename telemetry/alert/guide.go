@@ -108,6 +108,9 @@ func (a *Alert) Command() string {
 			logs += " --" + label + " " + shellQuoted(v)
 		}
 	}
+	if service := a.filter("service"); a.namesService && service != "" {
+		logs += " --grep " + shellQuoted(fieldPattern("service", service))
+	}
 	switch g := guides[a.Kind]; {
 	case a.isAboutLatency():
 		return fmt.Sprintf("%s --slower-than %dms", logs, a.slowMS())
@@ -124,13 +127,17 @@ func (a *Alert) Command() string {
 
 func (a *Alert) isAboutLatency() bool { return a.Kind == LatencyRise || quantiles[a.Kind] > 0 }
 
-// slowMS returns the duration from which requests belong to an alert about latency. It includes those that are nearly
-// as slow as its percentile.
+// slowMS returns the duration from which requests belong to an alert about latency: its rule's threshold. If that is
+// unknown or no longer exceeded, requests belong to it that are nearly as slow as its percentile.
 func (a *Alert) slowMS() int {
-	if a.Kind == LatencyRise {
-		return int(a.Value * usualLevel(a.Kind, a.Usual) * 800)
+	from := a.fire.Value
+	if from == 0 || from > a.Value {
+		from = a.Value * 0.8
 	}
-	return int(a.Value * 800)
+	if a.Kind == LatencyRise {
+		from *= usualLevel(a.Kind, a.Usual)
+	}
+	return max(1, int(from*1000))
 }
 
 // filterLabels are the labels that are also conditions of a search in the access log.

@@ -66,8 +66,12 @@ func sendPagerDuty(ctx context.Context, client *http.Client, address, key string
 	body := object{"routing_key": key, "dedup_key": e.incident, "event_action": "resolve"}
 	if e.opens {
 		body["event_action"], body["client"] = "trigger", "sluice"
+		summary := e.Summary
+		if !e.Began.IsZero() { // a rise begins before the timestamp
+			summary += "; it has lasted since " + e.began() + " UTC"
+		}
 		body["payload"] = object{
-			"summary": humanize.Shorten(e.Summary, 1024), "source": e.node, "class": e.Rule,
+			"summary": humanize.Shorten(summary, 1024), "source": e.node, "class": e.Rule,
 			"severity":  map[string]string{"page": "critical", "ticket": "warning", "info": "info"}[e.Severity],
 			"timestamp": e.Fired.UTC().Format(time.RFC3339), "custom_details": e.details(),
 		}

@@ -239,7 +239,7 @@ func explainsRise(b, a *Alert, services map[string]string) bool {
 	switch {
 	case tenant != "" && others != "" && tenant != others:
 		return false
-	case others != "" && a.subject() == "operation": // see fewTenants
+	case others != "" && a.subject() == "operation" && a.Kind == LatencyRise: // it may be slow for all
 		return false
 	case route != "" && other != "":
 		if route != other {

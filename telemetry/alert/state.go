@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"sluice/conf"
 )
 
 // State is the state of an alert.
@@ -45,6 +47,10 @@ type Alert struct {
 
 	// Cause is the rule of another alert that explains this one. Receivers are notified only of that one.
 	Cause string `json:"cause,omitempty"`
+
+	// Not stored: see [Config.configured].
+	fire         conf.AlertBound // of its rule
+	namesService bool            // its operation may also exist in another service
 }
 
 // isFiring reports whether receivers regard the alert as firing.

@@ -34,6 +34,9 @@ func (a *Alert) began() string {
 func (a *Alert) place() string {
 	switch route := a.Labels["route"]; route {
 	case "":
+		if a.namesService {
+			return a.Labels["operation"] + " of service " + a.Labels["service"]
+		}
 		return a.Labels["operation"]
 	case noRoute:
 		return "unrouted traffic"
