@@ -18,7 +18,8 @@ func assignCauses(alerts map[string]*Alert, services map[string]string, m *Measu
 			return false
 		}
 		if b.subject() == "tenant" && a.subject() == "operation" {
-			return tenants[serviceOf(a, services)] <= 1 && confined.toTenant(b, a)
+			isLate := b.State == Pending && a.isFiring() && a.Seen.Sub(a.Fired) > time.Minute // it may never be sent
+			return !isLate && tenants[serviceOf(a, services)] <= 1 && confined.toTenant(b, a)
 		}
 		return true
 	}

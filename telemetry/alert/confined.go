@@ -49,7 +49,7 @@ func (c *confinement) toTenant(ofTenant, ofOperation *Alert) bool {
 		return false
 	}
 	// A large tenant also has nearly all 5xx of a fault that hits all. No series has a tenant's operations, so assume
-	// the worst: all 5xx of the others were at this operation, and all successes of the tenant at those that fail.
+	// that all 5xx of the others were at this operation, and that the tenant's successes are spread like its 5xx.
 	requests := float64(operation.Requests())
 	tenantSucceeded := part.succeeded * min(1, failed/part.failed)
 	othersSucceeded := max(0, requests-failed-tenantSucceeded)
