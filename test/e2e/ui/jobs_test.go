@@ -225,7 +225,7 @@ func (d *desk) findWhatIsSlow(t *testing.T) {
 		return strings.Contains(string(firing.Body), "GET /shop/search")
 	})
 	d.begin()
-	d.Sees("Slower than usual", "GET /shop/search takes", "slower since")
+	d.Sees("Slower than usual", "GET /shop/search of service shop takes", "slower since")
 	d.done(t, "the slow endpoint and since when", 0)
 	if first := browser.Eval[string](d.Page, `document.querySelector(".tenant-lines tbody tr").innerText`); !strings.Contains(first, "GET /shop/search") {
 		t.Errorf("the first endpoint is %q", first)
