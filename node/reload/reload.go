@@ -165,8 +165,9 @@ func (r *Reloader) Reload(ctx context.Context) (configapi.Reloaded, bool) {
 	if r.o.NeedsUpgrade != nil {
 		result.NeedsUpgrade = r.o.NeedsUpgrade(r.InForce())
 	}
-	warnings, failure := r.reread(r.InForce())
-	result.Problems = slices.Concat(result.Problems, warnings, failure)
+	if r.o.Reread != nil {
+		result.Problems = slices.Concat(result.Problems, r.o.Reread(r.InForce()))
+	}
 	if r.o.Warnings != nil {
 		result.Problems = append(result.Problems, r.o.Warnings()...)
 	}
@@ -273,20 +274,13 @@ func (r *Reloader) filesToApply(requested, sameSettings bool) Files {
 
 // apply applies doc and the edits of the files that it names.
 func (r *Reloader) apply(doc *conf.Document, edited []conf.NamedFile) conf.Problems {
-	if len(edited) > 0 {
-		_, failure := r.reread(doc) // its warnings may be about files that doc no longer names
+	if len(edited) > 0 && r.o.Reread != nil {
+		failure := doc.Step("files", func() { r.o.Reread(doc) }) // its warnings may be about files that doc no longer names
 		if failure != nil {
 			return failure
 		}
 	}
 	return r.o.Apply(doc)
-}
-
-func (r *Reloader) reread(doc *conf.Document) (warnings, failure conf.Problems) {
-	if r.o.Reread != nil {
-		failure = doc.Step("files", func() { warnings = r.o.Reread(doc) })
-	}
-	return warnings, failure
 }
 
 // lossesLeft returns the losses of earlier changes that still hold. doc has the settings in force.
