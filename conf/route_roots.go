@@ -22,7 +22,9 @@ func (d *Document) ClosedByRoot(p RootPair) Problem {
 	lax := d.routeAt(p.Lax, at)
 	line := d.separatingRoute(p.Lax, p.Path)
 	if d.hasVariables(p) {
-		p.Path, p.Root, line = "some paths", "a prefix", "a route for them with all settings of "+indexPath("routes", p.Lax)
+		p.Path = "some paths"
+		p.Root = "a prefix"
+		line = "a route for them with all settings of " + indexPath("routes", p.Lax)
 	}
 	source := "the OpenAPI document names"
 	if p.Stripper >= 0 {

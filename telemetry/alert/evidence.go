@@ -184,7 +184,7 @@ func fieldPattern(field, name string) string {
 
 func (e *Evaluator) readLog(ctx context.Context, a *Alert, conditions url.Values, now time.Time) (excerpt, error) {
 	found, err := e.o.SearchLog(ctx, conditions, evidenceLines)
-	x := excerpt{until: now, hasGaps: found.Missing || found.Sampled && a.isAboutLatency()}
+	x := excerpt{until: now, hasGaps: found.Missing || (found.Sampled && a.isAboutLatency())}
 	for _, line := range found.Lines {
 		var r loggedRequest
 		if json.Unmarshal(line, &r) == nil {
