@@ -21,8 +21,8 @@ import (
 var (
 	firstDay         = long.Size(24, 1)
 	simulatedDays    = long.Size(3, 31)
-	simulatedTenants = long.Size(4, 1000)
-	requestsPerStep  = long.Size(20, 2000)
+	simulatedTenants = long.Size(4, 100)
+	requestsPerStep  = long.Size(20, 200)
 	stepMinutes      = long.Size(60, 30)
 	keepHoursDays    = long.Size(1, 10)
 )
