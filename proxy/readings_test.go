@@ -283,3 +283,51 @@ routes:
 		}
 	}
 }
+
+// mixedPath has nearly as many readings as a path can have.
+const mixedPath = "/a%01b%09;p%2Fc%5Cd;q%5Ce%2Ff%3Bg/%01/;x%2F%09%5Ca;b%5Cc%2Fd%02%0A"
+
+// newOpenFixture has one open route, to a service that does not repeat the path.
+func newOpenFixture(t testing.TB) *fixture {
+	return newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") }), `
+limits: {anonymous: {requests: 2000000000, per: 1h}}
+routes: [{path: /*, service: app, auth: none}]
+`)
+}
+
+func TestOnlyALongPathWithManyReadingsIsTooLong(t *testing.T) {
+	g := newOpenFixture(t)
+	for _, c := range []struct {
+		length int
+		end    string
+		want   int
+	}{
+		{5 << 10, mixedPath, 200},
+		{8 << 10, mixedPath, 414},
+		{60 << 10, mixedPath, 414},
+		{16 << 10, "one%0Aand%2For%20two%3B%20three", 200},
+		{60 << 10, "a%2Fb%5Cc", 200},
+		{60 << 10, "a%0Ab%0A", 200},
+		{60 << 10, "a;b", 200},
+	} {
+		if status, _ := g.sendPath("/" + strings.Repeat("a", c.length) + c.end); status != c.want {
+			t.Errorf("%d bytes and %s: status %d, want %d", c.length, c.end, status, c.want)
+		}
+	}
+}
+
+func BenchmarkReadings(b *testing.B) {
+	for _, c := range []struct{ name, path string }{
+		{"one/60KB", strings.Repeat("/%20", 15_000)},
+		{"few/60KB", strings.Repeat("/%20", 15_000) + "%0Aa%0A"},
+		{"many/5KB", strings.Repeat("/%20", 1_250) + mixedPath},
+		{"many/60KB", strings.Repeat("/%20", 15_000) + mixedPath},
+	} {
+		b.Run(c.name, func(b *testing.B) {
+			g := newOpenFixture(b)
+			for b.Loop() {
+				g.sendPath("/z/." + c.path)
+			}
+		})
+	}
+}

@@ -16,6 +16,11 @@ import (
 var (
 	noRoute     = reject.New(reject.NoRoute)
 	wrongMethod = reject.New(reject.MethodNotAllowed)
+	pathTooLong = &reject.Rejection{
+		Code: reject.TargetTooLong,
+		Detail: "The path is too long for one with semicolons, encoded slashes or control characters, " +
+			"which services read in different ways. Send such text in the query or the body.",
+	}
 )
 
 // matchRoute finds the routes that could serve the request. Which of them does may depend on the caller.
@@ -75,6 +80,9 @@ func (req *request) keepMatchedFields() {
 
 // rejectAmbiguous returns the rejection of a request with several routes. For the operator, its cause names them.
 func (req *request) rejectAmbiguous() *reject.Rejection {
+	if req.match.IsTooLong() {
+		return pathTooLong
+	}
 	other, cause, ok := req.match.Other()
 	if !ok {
 		return reject.Ambiguous

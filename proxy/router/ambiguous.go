@@ -33,22 +33,34 @@ func (r *Router) ambiguous(s *search) bool {
 // characters, and each of these with and without parameters.
 const maxReadings = 3 * 4 * 2
 
+// maxReadingBytes bounds the sum of the lengths of a path's other readings. Routes, bans and rules each go through them
+// before a rate limit applies.
+const maxReadingBytes = 128 << 10
+
 // pathReadings returns the path of s, followed by the other paths that services may read for it, in the memory of buf.
 // Some services decode slashes before they split the path, as WSGI and ASGI require. Some drop control characters.
 // Servlet containers drop path parameters (RFC 3986 §3.3).
 //
 // onlyParameters says that the paths differ in nothing but their parameters. valid is false if one of the readings
-// cannot be normalised.
+// cannot be normalised, or if they are too long.
 func (r *Router) pathReadings(s *search, buf []string) (paths []string, onlyParameters, valid bool) {
 	paths = append(buf, s.path)
 	valid = true
+	size := 0
 	add := func(reading string) {
+		if !valid {
+			return
+		}
 		path, err := Normalize(reading)
 		switch {
 		case err != nil && !errors.Is(err, ErrEncodedSlash):
 			valid = false
-		case !slices.Contains(paths, path):
+		case slices.Contains(paths, path):
+		case size+len(path) > maxReadingBytes:
+			valid, s.m.tooLong = false, true
+		default:
 			paths = append(paths, path)
+			size += len(path)
 		}
 	}
 	if !s.m.AsWritten {

@@ -28,6 +28,7 @@ type Match struct {
 	cause         Cause
 	hasOther      bool
 	hasOtherPaths bool
+	tooLong       bool
 	byAlias       bool
 	alias         string // see Alias
 
@@ -71,6 +72,9 @@ func (m *Match) Other() (index int, cause Cause, ok bool) { return m.other, m.ca
 
 // HasOtherPaths reports whether some services read the path as another: see [Readings] and [Router.Rootless].
 func (m *Match) HasOtherPaths() bool { return m.hasOtherPaths }
+
+// IsTooLong reports, after Ambiguous, whether the readings of the path were too long to be compared.
+func (m *Match) IsTooLong() bool { return m.tooLong }
 
 // Alias returns the path as which the request is also judged because its service may have a root, or "".
 func (m *Match) Alias() string { return m.alias }

@@ -58,7 +58,7 @@ func (r *Router) match(host string, s *search) Outcome {
 	m.fields = m.fields[:0]
 	m.byAlias = false
 	m.alias = ""
-	m.hasOther, m.hasOtherPaths = false, false
+	m.hasOther, m.hasOtherPaths, m.tooLong = false, false, false
 	t := r.unscoped
 	if m.Scope != "" {
 		t, _ = lookup(&r.scoped, m.Scope)
