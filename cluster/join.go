@@ -56,6 +56,28 @@ func (n *Node) joinLoop() {
 	}
 }
 
+// introduceLoop exchanges members, once, with each peer that has addressed no frame to this node in a whole round of
+// probes. The gossip of a join misses a member now and then, which would drop this node's frames until a push/pull, and
+// so seem to have failed.
+func (n *Node) introduceLoop() {
+	var silentRounds map[*peer]int
+	for range wait.Ticks(n.ctx, probeInterval) {
+		rounds := map[*peer]int{}
+		var due []netip.AddrPort
+		for _, p := range n.members.others() {
+			if p.addressed.Load() != 0 {
+				continue
+			}
+			rounds[p] = silentRounds[p] + 1
+			if rounds[p] == 2 { // the first may have been only a moment
+				due = append(due, addressOf(p.node.Load()))
+			}
+		}
+		silentRounds = rounds
+		n.joinAll(due)
+	}
+}
+
 // missing returns the addresses at which a member is expected but none is.
 func (n *Node) missing() (all []netip.AddrPort) {
 	seen := map[netip.AddrPort]bool{}

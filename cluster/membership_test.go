@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/memberlist"
+
 	"sluice/internal/testkit/long"
 )
 
@@ -169,6 +171,20 @@ func replaceUnderItsName(t *testing.T, size int, after time.Duration) {
 	t.Logf("the name moved %v after the old node was dead", took)
 	eventually(t, 5*time.Second, "it knows", func() bool { return fresh.NameTaken() == nil })
 	eventually(t, 20*time.Second, "it stops applying", func() bool { return fresh.members.rival.Load() == nil })
+}
+
+func TestMembersThatTheGossipMissesLearnOfANewNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSim(t, 1)
+		defer s.stop()
+		littleGossip := func(o *Options) {
+			o.Profile = func(c *memberlist.Config) { c.GossipNodes, c.RetransmitMult = 0, 0 }
+		}
+		for i := range 12 {
+			s.add(i, littleGossip)
+			s.converged(3 * time.Second)
+		}
+	})
 }
 
 func TestADeadMachineInTheJoinListDelaysNoJoin(t *testing.T) {

@@ -187,6 +187,7 @@ func (n *Node) Run(ctx context.Context) error {
 	close(n.running)
 	n.spawn(n.logEvents)
 	n.spawn(n.joinLoop)
+	n.spawn(n.introduceLoop)
 	n.spawn(n.applyLoop)
 	n.spawn(n.probeLoop)
 	n.spawn(n.silenceLoop)
