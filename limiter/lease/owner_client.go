@@ -184,7 +184,9 @@ func (c *ownerClient) replaceLostTakes(now Instant) {
 			c.window.resize(-1)
 			l.refill = l.refill || t.want != core.ReportOnly
 			l.inFlight = false
-			if l.recallPending { // in an overload, the replies to many takes in a row may come too late
+			// In an overload, the replies to many takes in a row may come too late. A recall waits for them only if
+			// there is nothing to give back yet.
+			if l.recallPending && l.bucket.Tokens() > 0 {
 				c.holder.serveRecall(now, l, l.recallAll)
 			}
 			c.holder.push(l, l.askedMS != 0)
