@@ -139,6 +139,16 @@ func (m *membership) memberOf(r core.Incarnation) (found Member) {
 	return found
 }
 
+// replaced reports whether the same node has a newer incarnation, and this one had time to send its last
+// takes.
+func (m *membership) replaced(now Instant, r core.Incarnation) bool {
+	newer := func(p *peer) bool {
+		return nodeOf(p.incarnation) == nodeOf(r) && m.heard[p.incarnation] > m.heard[r]
+	}
+	hasNewer := nodeOf(r) == nodeOf(m.o.Self) || slices.ContainsFunc(m.peers, newer)
+	return hasNewer && now.since(m.heard[r]) >= QuorumFor
+}
+
 // memberNodes returns the nodes of all members, sorted: see nodeOf.
 func (m *membership) memberNodes() (nodes []uint32) {
 	for _, name := range m.members {

@@ -154,17 +154,7 @@ func (o *owner) dead(now Instant, r core.Incarnation) bool {
 		return false
 	}
 	silent := now.since(max(o.view.heard[r], o.view.termNS)) > ReclaimAfter
-	return silent || (o.o.Available && o.replaced(now, r))
-}
-
-// replaced reports whether the same node has a newer incarnation, and this one had time to send its last
-// takes.
-func (o *owner) replaced(now Instant, r core.Incarnation) bool {
-	newer := func(p *peer) bool {
-		return nodeOf(p.incarnation) == nodeOf(r) && o.view.heard[p.incarnation] > o.view.heard[r]
-	}
-	hasNewer := nodeOf(r) == nodeOf(o.o.Self) || slices.ContainsFunc(o.view.peers, newer)
-	return hasNewer && now.since(o.view.heard[r]) >= QuorumFor
+	return silent || (o.o.Available && o.view.replaced(now, r))
 }
 
 // tables are the allocation tables that this node keeps as the owner, the replica or the witness of their keys. While

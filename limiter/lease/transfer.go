@@ -196,12 +196,16 @@ func (t *transfer) queueTable(now Instant, k *keyTable) {
 	}
 }
 
-// releaseEnded returns the tokens of incarnations that ended long ago. A new authority has not seen them die, and would
-// wait for ReclaimAfter once more.
+// releaseEnded returns the tokens of incarnations that have ended. A new authority has not seen them die, and would wait
+// for ReclaimAfter once more. Redis would even wait for those that were replaced, because it takes the arrival of a row
+// for a sign of life.
 func (t *transfer) releaseEnded(now Instant, k *keyTable) {
 	for _, r := range k.Holders() {
 		heardNS, met := t.view.heard[r]
-		if met && !t.view.spends(r) && now.since(heardNS) > ReclaimAfter {
+		if !met || t.view.spends(r) {
+			continue
+		}
+		if now.since(heardNS) > ReclaimAfter || (!t.view.ownersRule() && t.view.replaced(now, r)) {
 			k.Release(r, 0)
 		}
 	}

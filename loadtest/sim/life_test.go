@@ -79,6 +79,8 @@ func TestFoundRoughLives(t *testing.T) {
 	playWithSaves(t, sixTenants(life.Rough(1131000331)))
 	// a node put off a recall for as long as the replies to its takes came too late
 	playWithSaves(t, life.Rough(1798946811482453))
+	// a new Redis held back the lease of a node that had come back without its disk
+	playWithSaves(t, life.Rough(1798948064580609))
 
 	abandoned := sixTenants(life.Rough(198)) // a node crashes, comes back without its disk, and is removed
 	playWithSaves(t, abandoned)
