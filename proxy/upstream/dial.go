@@ -101,6 +101,9 @@ func (e *Endpoint) open(ctx context.Context, t Timeouts) (net.Conn, error) {
 	if e.isUnix {
 		return e.openUnix(ctx)
 	}
+	if e.named != nil {
+		return e.openAddress(ctx)
+	}
 	return e.reg.opts.Dial(ctx, "tcp", e.addr)
 }
 

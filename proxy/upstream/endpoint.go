@@ -37,10 +37,11 @@ type Endpoint struct {
 
 	// When the addresses of a name are known, each has an endpoint. The endpoint of the name then only keeps
 	// the counters of removed addresses.
-	addresses atomic.Pointer[[]*Endpoint]
-	lookupNow wait.Signal // requests an early lookup
-	named     *Endpoint   // for an address: the endpoint of its name; else nil
-	address   netip.Addr  // for an address
+	addresses    atomic.Pointer[[]*Endpoint]
+	lookupNow    wait.Signal  // requests an early lookup
+	named        *Endpoint    // for an address: the endpoint of its name; else nil
+	address      netip.Addr   // for an address
+	confirmation confirmation // for an address
 
 	pool      *pool
 	isActive  atomic.Bool // in Registry.active; written under Registry.mu
@@ -260,6 +261,12 @@ func (e *Endpoint) isQuiet() bool {
 func (e *Endpoint) retire() {
 	e.pool.retire()
 	e.h2.retire()
+}
+
+// reinstate undoes retire.
+func (e *Endpoint) reinstate() {
+	e.pool.retired.Store(false)
+	e.h2.reinstate()
 }
 
 // isDone reports whether e is retired and has no connection or exchange left.

@@ -43,7 +43,7 @@ func (r *Registry) Export() []byte {
 	for _, e := range r.inUse {
 		// Versions that know no addresses use the last entry of a URL, so that one stands for the whole URL.
 		for _, x := range e.addressEndpoints() {
-			if x != e {
+			if x != e && !x.mayReachOther() {
 				h.Endpoints = append(h.Endpoints, x.health())
 			}
 		}

@@ -43,8 +43,8 @@ func TestAJoiningEndpointWaitsForItsFirstCheck(t *testing.T) {
 		"DNS": func(r *Registry) *Service {
 			s := use(t, r, withHealth, "http://pods.test")
 			addresses := []netip.Addr{netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("127.0.0.2")}
-			r.resolved(s.listed()[0].Endpoint, addresses[:1])
-			r.resolved(s.listed()[0].Endpoint, addresses)
+			r.resolved(s.listed()[0].Endpoint, &lookupResult{addresses: addresses[:1]})
+			r.resolved(s.listed()[0].Endpoint, &lookupResult{addresses: addresses})
 			return s
 		},
 		"upgrade": func(r *Registry) *Service {

@@ -34,6 +34,12 @@ func (h *http2Client) retire() {
 	h.closeIdle()
 }
 
+func (h *http2Client) reinstate() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.retired = false
+}
+
 // end is called at the end of each exchange. It closes idle connections of a retired client.
 func (h *http2Client) end(s *stream) {
 	h.mu.Lock()

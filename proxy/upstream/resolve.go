@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -26,28 +27,19 @@ const (
 
 // followDNS looks up the name of e regularly and updates its addresses, until ctx ends.
 func (e *Endpoint) followDNS(ctx context.Context) {
-	var v4, v6 []netip.Addr
 	failed := false
 	for {
-		four, err4 := e.reg.lookup(ctx, "ip4", e.name, v4)
-		six, err6 := e.reg.lookup(ctx, "ip6", e.name, v6)
+		found := e.reg.lookupBoth(ctx, e.name)
 		if ctx.Err() != nil {
 			return
 		}
-		err := cmp.Or(err4, err6)
-		// A name may have no address for a while, such as that of a Kubernetes service without a ready replica.
-		// The known addresses are then kept.
-		if len(four)+len(six) > 0 {
-			v4, v6 = four, six
-			e.reg.resolved(e, slices.Concat(v4, v6))
-		} else if err == nil {
-			err = errNoAddress
-		}
+		err := found.err()
 		if err != nil && !failed {
 			e.reg.opts.Log.Warn("the name of an upstream cannot be looked up; its known addresses stay in use",
 				"service", e.id.service, "upstream", e.url, "error", err)
 		}
 		failed = err != nil
+		e.reg.resolved(e, found)
 		if wait.Sleep(ctx, minLookupInterval) != nil {
 			return
 		}
@@ -62,9 +54,42 @@ func (e *Endpoint) followDNS(ctx context.Context) {
 
 var errNoAddress = errors.New("the name has no address")
 
-// lookup returns the addresses of one family. It returns none when the resolver says that there are none, and
-// the known ones, with an error, when the resolver fails.
-func (r *Registry) lookup(ctx context.Context, network, name string, known []netip.Addr) ([]netip.Addr, error) {
+// lookupResult is what the resolver has said about a name.
+type lookupResult struct {
+	began      time.Time
+	addresses  []netip.Addr // sorted
+	err4, err6 error        // the resolver has failed for this family
+}
+
+// err returns why addresses may be missing, or nil.
+func (l *lookupResult) err() error {
+	if len(l.addresses) == 0 {
+		return cmp.Or(l.err4, l.err6, errNoAddress)
+	}
+	return cmp.Or(l.err4, l.err6)
+}
+
+func (l *lookupResult) hasFailedFor(a netip.Addr) bool {
+	if a.Is4() {
+		return l.err4 != nil
+	}
+	return l.err6 != nil
+}
+
+// lookupBoth looks up both families at once.
+func (r *Registry) lookupBoth(ctx context.Context, name string) *lookupResult {
+	l := &lookupResult{began: time.Now()}
+	var four, six []netip.Addr
+	var other sync.WaitGroup
+	other.Go(func() { six, l.err6 = r.lookup(ctx, "ip6", name) })
+	four, l.err4 = r.lookup(ctx, "ip4", name)
+	other.Wait()
+	l.addresses = slices.Concat(four, six)
+	return l
+}
+
+// lookup returns the addresses of one family. It is no error if the resolver says that there are none.
+func (r *Registry) lookup(ctx context.Context, network, name string) ([]netip.Addr, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	list, err := r.opts.Resolve(ctx, network, name)
@@ -75,7 +100,7 @@ func (r *Registry) lookup(ctx context.Context, network, name string, known []net
 		return nil, nil
 	}
 	if err != nil {
-		return known, err
+		return nil, err
 	}
 	list = slices.Clone(list)
 	for i := range list {
@@ -85,15 +110,42 @@ func (r *Registry) lookup(ctx context.Context, network, name string, known []net
 	return slices.Compact(list), nil
 }
 
+// reviewAddresses records a lookup with each known address of e's name, and returns the addresses to use from now on.
+// A name may have no address for a while, such as that of a Kubernetes service without a ready replica. Its known
+// addresses then stay until they may have another owner.
+func (e *Endpoint) reviewAddresses(found *lookupResult) []netip.Addr {
+	addresses := slices.Clone(found.addresses)
+	for _, x := range e.addressEndpoints() {
+		hasFailed := found.hasFailedFor(x.address)
+		switch {
+		case x == e:
+		case slices.Contains(found.addresses, x.address):
+			x.confirmation.confirm(found.began)
+		case hasFailed || len(found.addresses) == 0:
+			x.confirmation.doubt(!hasFailed)
+			if x.mayReachOther() {
+				x.log().Warn("upstream address dropped, because DNS does not confirm it", "error", found.err())
+			} else {
+				addresses = append(addresses, x.address)
+			}
+		default: // requests that have chosen it may still connect
+			x.confirmation.doubt(false)
+		}
+	}
+	slices.SortFunc(addresses, netip.Addr.Compare)
+	return addresses
+}
+
 // resolved updates the endpoints for the current addresses of e's name. Existing ones stay unchanged. Those of
 // removed addresses finish their exchanges.
-func (r *Registry) resolved(e *Endpoint, addresses []netip.Addr) {
+func (r *Registry) resolved(e *Endpoint, found *lookupResult) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := e.state.owner.Load()
 	if r.inUse[e.id] != e || s == nil {
 		return
 	}
+	addresses := e.reviewAddresses(found)
 	old := e.addressEndpoints()
 	list := make([]*Endpoint, 0, len(addresses))
 	for _, a := range addresses {
@@ -103,7 +155,7 @@ func (r *Registry) resolved(e *Endpoint, addresses []netip.Addr) {
 			continue
 		}
 		x := e.at(a)
-		if old[0] == e { // the addresses start with the health of their name, which may be that of only one of them
+		if e.addresses.Load() == nil { // the first ones start with the health of their name, which may be that of one
 			inherited := e.health()
 			inherited.Unchecked = true
 			x.restoreHealth(inherited)
@@ -112,10 +164,18 @@ func (r *Registry) resolved(e *Endpoint, addresses []netip.Addr) {
 		}
 		list = append(list, x)
 	}
+	if len(list) == 0 { // each connection looks up the name, as at the start
+		list = append(list, e)
+	}
 	if slices.Equal(old, list) {
 		return
 	}
 	e.addresses.Store(&list)
+	if list[0] == e {
+		e.reinstate()
+		e.noteError(found.err().Error())
+		e.noteUnreachable()
+	}
 	for _, x := range list {
 		r.startUsing(x, s)
 	}
@@ -125,6 +185,7 @@ func (r *Registry) resolved(e *Endpoint, addresses []netip.Addr) {
 			r.stopUsing(x)
 			if x == e {
 				e.state.owner.Store(s) // e stays as the endpoint of the name
+				e.state.unreachable.Store(false)
 			} else {
 				e.inheritCounts(x)
 			}
@@ -134,7 +195,7 @@ func (r *Registry) resolved(e *Endpoint, addresses []netip.Addr) {
 }
 
 // addressEndpoints returns one endpoint for each address of e's name, or only e when it has no name or the
-// addresses are not known yet.
+// addresses are not known.
 func (e *Endpoint) addressEndpoints() []*Endpoint {
 	if list := e.addresses.Load(); list != nil {
 		return *list
@@ -152,6 +213,7 @@ func (e *Endpoint) at(a netip.Addr) *Endpoint {
 	x.seed = xxhash.Sum64String(x.url + " " + x.addr)
 	x.pool = newPool(&e.reg.clock, e.reg.opts.IdleTimeout)
 	x.state.init()
+	x.confirmation.confirm(time.Now())
 	x.alpn.Store(e.alpn.Load())
 	return x
 }

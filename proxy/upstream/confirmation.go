@@ -1,0 +1,94 @@
+package upstream
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// holdUnknown is how long after its last confirmation an address stays in use, if the resolver says that the name does
+// not exist. It is HAProxy's default for "hold nx".
+const holdUnknown = 30 * time.Second
+
+// synTimeout is when TCP first repeats a SYN (RFC 6298 §2.1).
+const synTimeout = time.Second
+
+var errOldAddress = errors.New("the address may no longer belong to the name")
+
+// confirmation is the evidence that an address still belongs to its name. Docker and Kubernetes give the address of a
+// stopped container to the next one, which may be an internal service on the same port.
+type confirmation struct {
+	mu          sync.Mutex // guards the following
+	at          time.Time  // when the last lookup began that returned the address
+	failedAt    time.Time  // when a connection last failed
+	unconfirmed bool       // the last lookup did not return the address
+	expired     bool       // see holdUnknown
+}
+
+// confirm records a lookup that has returned the address.
+func (c *confirmation) confirm(began time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.at, c.unconfirmed = began, false
+}
+
+// doubt records a lookup that has not returned the address.
+func (c *confirmation) doubt(nameIsUnknown bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.unconfirmed = true
+	if nameIsUnknown && time.Since(c.at) >= holdUnknown {
+		c.expired = true
+	}
+}
+
+func (c *confirmation) noteFailure() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.failedAt = time.Now()
+}
+
+func (c *confirmation) holds() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	hasFailedSince := !c.failedAt.Before(c.at)
+	return !c.expired && !(c.unconfirmed && hasFailedSince)
+}
+
+// mayReachOther reports whether a new connection to the address of a name could lead to another service.
+func (e *Endpoint) mayReachOther() bool {
+	isVerified := e.secure && !e.id.tls.InsecureSkipVerify
+	return !isVerified && !e.confirmation.holds()
+}
+
+// openAddress opens a socket to the address of a name. It does not wait for the next lookup to drop an address, because
+// a silent resolver takes seconds.
+func (e *Endpoint) openAddress(ctx context.Context) (net.Conn, error) {
+	if e.mayReachOther() {
+		return nil, errOldAddress
+	}
+	began := time.Now()
+	sock, err := e.reg.opts.Dial(ctx, "tcp", e.addr)
+	if err != nil {
+		if ctx.Err() != context.Canceled && !lacksSockets(err) {
+			e.confirmation.noteFailure()
+		}
+		return nil, err
+	}
+	if e.pool.retired.Load() && time.Since(began) >= synTimeout { // a repeated SYN may have reached the next owner
+		e.confirmation.noteFailure()
+	}
+	if e.mayReachOther() {
+		sock.Close()
+		return nil, errOldAddress
+	}
+	return sock, nil
+}
+
+// lacksSockets reports whether a connection has failed for a shortage on this machine, which also makes lookups fail.
+func lacksSockets(err error) bool {
+	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) || errors.Is(err, syscall.EADDRNOTAVAIL)
+}
