@@ -52,7 +52,7 @@ func (p plainHTTP) Watch(status int, h http.Header) io.Writer {
 	if body.StreamOf(h) == body.NoStream {
 		return tap
 	}
-	req.stream.Begin(h, &req.body, tap)
+	req.stream.Begin(h, req.body.Account(), &req.body, tap)
 	req.checkCallStatus()
 	return &req.stream
 }

@@ -30,7 +30,8 @@ var useNames = [numUses]string{
 	"required", "required", "retry", "mirror", "detect", "detect", "capture", "length", "compression", "transfer",
 }
 
-func (u Use) isOptional() bool { return u > Response }
+// IsOptional reports whether a request can do without the use.
+func (u Use) IsOptional() bool { return u > Response }
 
 // Percentages of the memory limit that the live memory of the process may reach.
 const (
@@ -146,6 +147,14 @@ func (a Account) Owner() (uint64, Class) { return a.owner, a.class }
 // Reservation returns an empty reservation.
 func (a Account) Reservation() Reservation { return Reservation{account: a} }
 
+// Largest returns the size above which the caller never holds a body.
+func (a Account) Largest() int64 {
+	if a.budget == nil {
+		return math.MaxInt64
+	}
+	return min(a.budget.most.Load(), a.budget.largest())
+}
+
 // ceiling returns how many bytes all callers may hold after a reservation of n, if its caller then holds own.
 // It is lower for large reservations than for small ones, for busy callers than for quiet ones, and for anonymous
 // callers than for tenants. So the former never shut out the latter.
@@ -157,9 +166,9 @@ func (a Account) ceiling(use Use, n, own int64) int64 {
 		return b.size() / 4
 	case use == Queued && own > n+quietBytes: // a queue lasts, so it leaves room for all other uses
 		return b.size() / 8
-	case use.isOptional() && !isSmall:
+	case use.IsOptional() && !isSmall:
 		return b.size() / 2
-	case use.isOptional(), a.class == Anonymous && !isSmall:
+	case use.IsOptional(), a.class == Anonymous && !isSmall:
 		return b.size() / 8 * 7
 	case a.class == Anonymous:
 		return b.room(most, crowdPercent)
@@ -183,7 +192,7 @@ func (a Account) lacks(use Use, n, used, own int64) int64 {
 	}
 	ceiling, keptFree := a.ceiling(use, n, own), own/8
 	switch {
-	case use.isOptional():
+	case use.IsOptional():
 		keptFree = own
 	case used <= n: // the only request may have all
 		keptFree = 0

@@ -74,7 +74,7 @@ func (r *Reservation) AwaitPart(n, whole int64, use Use) error {
 	if r.resize(n, whole, use) {
 		return nil
 	}
-	if !use.isOptional() && whole <= r.account.budget.largest() && r.wait(n, whole, use) {
+	if !use.IsOptional() && whole <= r.account.budget.largest() && r.wait(n, whole, use) {
 		return nil
 	}
 	r.account.budget.denied[use].Add(1)

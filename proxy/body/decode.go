@@ -62,17 +62,17 @@ func DecodedCodings(h http.Header) Codings {
 }
 
 // Decode returns a whole request body without its DecodedCodings. It returns nil if there are none, or if the body does
-// not match them. The only error is [coding.ErrTooLarge].
-func Decode(h http.Header, body []byte, limit int) ([]byte, error) {
+// not match them. The error is [coding.ErrTooLarge] or [memory.ErrShort].
+func Decode(h http.Header, body []byte, limit int, room coding.Room) ([]byte, error) {
 	c := DecodedCodings(h)
-	body, unchunked := c.removeChunks(body)
-	if c.Compression == coding.Identity || len(body) == 0 {
-		return unchunked, nil
+	body, unchunked, err := c.removeChunks(body, room)
+	if err != nil || c.Compression == coding.Identity || len(body) == 0 {
+		return unchunked, err
 	}
 	if isAmbiguous(c.Compression, body) {
 		return nil, nil
 	}
-	plain, err := c.Compression.Decompress(body, limit)
+	plain, err := c.Compression.Decompress(body, limit, room)
 	if errors.Is(err, coding.ErrMalformed) {
 		return nil, nil
 	}
@@ -80,27 +80,30 @@ func Decode(h http.Header, body []byte, limit int) ([]byte, error) {
 }
 
 // DecodePrefix is Decode for a body that may be cut off or too large. It decompresses up to limit bytes.
-func DecodePrefix(h http.Header, body []byte, limit int) []byte {
+func DecodePrefix(h http.Header, body []byte, limit int, room coding.Room) ([]byte, error) {
 	c := DecodedCodings(h)
-	body, unchunked := c.removeChunks(body)
-	if c.Compression == coding.Identity {
-		return unchunked
+	body, unchunked, err := c.removeChunks(body, room)
+	if err != nil || c.Compression == coding.Identity {
+		return unchunked, err
 	}
 	if isAmbiguous(c.Compression, body) {
-		return nil
+		return nil, nil
 	}
-	return c.Compression.DecompressPrefix(body, limit)
+	return c.Compression.DecompressPrefix(body, limit, room)
 }
 
 // removeChunks returns the body without chunks. unchunked is the same, or nil if the body had none.
-func (c Codings) removeChunks(body []byte) (content, unchunked []byte) {
+func (c Codings) removeChunks(body []byte, room coding.Room) (content, unchunked []byte, err error) {
 	if c.Chunked {
+		if err := room.Memory.Await(int64(len(body)), room.Use); err != nil {
+			return nil, nil, err
+		}
 		unchunked = withoutChunks(body)
 	}
 	if unchunked == nil {
-		return body, nil
+		return body, nil, nil
 	}
-	return unchunked, unchunked
+	return unchunked, unchunked, nil
 }
 
 // isAmbiguous reports whether services may read a body in this coding in different ways. Only gzip and zstd begin with

@@ -3,6 +3,9 @@ package body
 import (
 	"net/http"
 	"testing"
+
+	"sluice/internal/memory"
+	"sluice/proxy/wire/coding"
 )
 
 // emptyBlocks is a gzip text of n blocks that contain nothing, each with its own tables (RFC 1951, section 3.2.7).
@@ -37,7 +40,7 @@ func BenchmarkDecode(b *testing.B) {
 	text := emptyBlocks(10_000)
 	h := http.Header{"Content-Encoding": {"gzip"}, "Content-Type": {"application/json"}}
 	for b.Loop() {
-		if plain, err := Decode(h, text, 1<<20); plain == nil || err != nil {
+		if plain, err := Decode(h, text, 1<<20, coding.Room{Memory: new(memory.Reservation)}); plain == nil || err != nil {
 			b.Fatal("it is not gzip")
 		}
 	}

@@ -203,27 +203,15 @@ func (b *Request) Decode(limit int) ([]byte, error) {
 	if !b.complete || b.replaced || b.decoded != nil || DecodedCodings(b.r.Header) == (Codings{}) {
 		return b.decoded, nil
 	}
-	// The size of the result is not known, and a small body must not need the memory of the largest.
-	compressed := len(b.ahead.data)
-	likely := max(maxPooledBuffer, min(usualRatio*compressed, compressed+usualLimit))
-	for size := likely; ; size *= 2 {
-		err := b.decodeWithin(min(size, limit))
-		if size >= limit || !errors.Is(err, coding.ErrTooLarge) {
-			return b.decoded, err
-		}
-	}
+	var err error
+	b.decoded, err = Decode(b.r.Header, b.ahead.data, limit, b.ContentRoom())
+	b.decodedMemory.Set(int64(cap(b.decoded)))
+	return b.decoded, err
 }
 
-// usualRatio is how much larger than a compressed body its content is at most, as a rule.
-const usualRatio = 16
-
-func (b *Request) decodeWithin(limit int) (err error) {
-	if err := b.decodedMemory.Await(int64(limit), memory.Required); err != nil {
-		return err
-	}
-	b.decoded, err = Decode(b.r.Header, b.ahead.data, limit)
-	b.decodedMemory.Set(int64(cap(b.decoded)))
-	return err
+// ContentRoom returns the room for the decoded body. It is for a caller that decodes what Decode leaves as it is.
+func (b *Request) ContentRoom() coding.Room {
+	return coding.Room{Memory: &b.decodedMemory, Use: memory.Required}
 }
 
 func (b *Request) dropDecoded() {

@@ -102,6 +102,13 @@ type Limits struct {
 	MaxHeld int64
 }
 
+func (l *Limits) use() memory.Use {
+	if l.Detects {
+		return memory.Detect
+	}
+	return memory.Response
+}
+
 // ReadAll reads the whole body ahead. The error is ErrTooLarge, ErrDeadline, [memory.ErrShort], or that of the source.
 func (b *Response) ReadAll(l Limits) error {
 	if b.Length() > int64(l.Size) {
@@ -131,13 +138,20 @@ func (b *Response) ReadAll(l Limits) error {
 	return ErrTooLarge
 }
 
-// Decode reads the content of a complete body in a coding into decoded, which the caller must free. The error is that
-// of ReadAll, or says that the body does not match the coding.
+// Decode reads the content of a complete body in a coding into decoded, which the caller must free. Its bytes stay
+// valid after that. The error is that of ReadAll, or says that the body does not match the coding.
 func (b *Response) Decode(c coding.Coding, l Limits, decoded *Response) error {
-	return c.Decode(b.Bytes(), func(r io.Reader) error {
-		*decoded = NewResponse(r, -1, b.account)
-		return decoded.ReadAll(l)
-	})
+	*decoded = NewResponse(nil, -1, b.account)
+	content, err := c.Decompress(b.Bytes(), l.Size, coding.Room{Memory: &decoded.ahead.memory, Use: l.use()})
+	if err == coding.ErrTooLarge {
+		return ErrTooLarge
+	}
+	if err != nil {
+		return err
+	}
+	decoded.ahead.replace(content)
+	decoded.complete = true
+	return decoded.countHeld(len(content), &l)
 }
 
 // makeRoom makes room for the next read. The error is memory.ErrShort.
@@ -146,6 +160,14 @@ func (b *Response) makeRoom(l *Limits) error {
 	if b.length >= 0 { // a service sends the length that it announces
 		size = whole
 	}
+	if err := b.countHeld(size, l); err != nil {
+		return err
+	}
+	return b.ahead.grow(size, whole, l.use())
+}
+
+// countHeld counts the body with a new size in l.Held. The error is memory.ErrShort.
+func (b *Response) countHeld(size int, l *Limits) error {
 	if more := int64(size) - b.reserved; l.Held != nil && size > maxPooledBuffer && more > 0 {
 		if !l.Held.Take(more, l.MaxHeld) {
 			return memory.ErrShort
@@ -153,9 +175,5 @@ func (b *Response) makeRoom(l *Limits) error {
 		b.held = l.Held
 		b.reserved += more
 	}
-	use := memory.Response
-	if l.Detects {
-		use = memory.Detect
-	}
-	return b.ahead.grow(size, whole, use)
+	return nil
 }

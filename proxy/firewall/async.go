@@ -118,7 +118,7 @@ func (a *asyncInspection) copy(b []byte) (full, wanted bool) {
 	}
 	if sniffing {
 		begin := append(slices.Clip(a.copied.Text(true)), b[:min(len(b), body.SniffBytes)]...)
-		if !a.policy.mayRead(a.request.Header, begin) {
+		if !a.policy.mayRead(a.request.Header, begin, a.memory.Account()) {
 			return false, false
 		}
 	}
@@ -128,11 +128,7 @@ func (a *asyncInspection) copy(b []byte) (full, wanted bool) {
 
 // reserve counts the copy with a new size, and reports whether there is memory for it. Block mode waits for that.
 func (a *asyncInspection) reserve(size int) bool {
-	use := memory.Detect
-	if a.policy.blocks {
-		use = memory.Required
-	}
-	a.short = a.memory.Await(int64(size), use) != nil
+	a.short = a.memory.Await(int64(size), a.policy.memoryUse()) != nil
 	return !a.short
 }
 
@@ -193,7 +189,7 @@ func (a *asyncInspection) enqueue() {
 		v := a.run(a.policy.settings.Gate)
 		deadline := began.Add(a.policy.backgroundGate.Time)
 		if v.Overload && time.Now().Before(deadline) {
-			// It waits outside of the inspection, whose unpacked and parsed body the budget does not know.
+			// It waits outside of the inspection, whose parsed body the budget does not know.
 			leave := a.awaitSlot(deadline)
 			began = time.Now()
 			if leave != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"sluice/internal/memory"
 	"sluice/internal/sniff"
 	"sluice/proxy/wire/coding"
 	"sluice/proxy/wire/envelope"
@@ -22,16 +23,22 @@ type messageTexts struct {
 	declaredJSON bool
 	coding       coding.Coding // of messages that are compressed
 	limit        int
+	use          memory.Use
+	memory       memory.Reservation // for sequence, once a message was compressed
 
 	sequence    []byte // see [crs.AppendToSequence]
 	compressed  bool   // a message was
 	undecodable bool   // a message is not in its coding, or that has no decoder
 	truncated   bool   // a part is missing because of the limit
+	short       bool   // a message is missing for lack of memory
 }
 
-func newMessageTexts(h http.Header, limit int) messageTexts {
+func (p *RequestPolicy) newMessageTexts(h http.Header, account memory.Account) messageTexts {
 	name := cmp.Or(header.Single(h["Grpc-Encoding"]), header.Single(h["Connect-Content-Encoding"]))
-	return messageTexts{declaredJSON: declaresJSON(h), coding: coding.Named(name), limit: limit}
+	return messageTexts{
+		declaredJSON: declaresJSON(h), coding: coding.Named(name), limit: p.bodyLimit(),
+		use: p.memoryUse(), memory: account.Reservation(),
+	}
 }
 
 // add adds a message, or the beginning of one.
@@ -39,7 +46,9 @@ func (t *messageTexts) add(flags byte, message []byte, complete bool) {
 	switch {
 	case flags&envelope.Compressed == 0:
 	case t.coding.CanDecode():
-		message, complete = t.decompress(message, complete)
+		content := t.memory.Account().Reservation()
+		defer content.Release()
+		message, complete = t.decompress(message, complete, coding.Room{Memory: &content, Use: t.use})
 	case isFile(message):
 		if t.coding == coding.Undecodable {
 			t.undecodable = true
@@ -60,16 +69,20 @@ func (t *messageTexts) add(flags byte, message []byte, complete bool) {
 		t.truncated = true
 	}
 	t.sequence = crs.AppendToSequence(t.sequence, message)
+	if t.compressed {
+		t.memory.Set(int64(cap(t.sequence)))
+	}
 }
 
 // decompress returns the content of a message, or its beginning, and whether that is all of it.
-func (t *messageTexts) decompress(message []byte, complete bool) ([]byte, bool) {
+func (t *messageTexts) decompress(message []byte, complete bool, room coding.Room) ([]byte, bool) {
 	t.compressed = true
-	plain, err := t.coding.Decompress(message, t.limit)
+	plain, err := t.coding.Decompress(message, t.limit, room)
 	if errors.Is(err, coding.ErrTooLarge) || !complete {
-		plain = t.coding.DecompressPrefix(message, t.limit)
+		plain, err = t.coding.DecompressPrefix(message, t.limit, room)
 		complete = false
 	}
+	t.short = err == memory.ErrShort
 	if plain == nil {
 		t.undecodable = true
 	}

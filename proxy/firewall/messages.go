@@ -93,11 +93,15 @@ func (p *RequestPolicy) runMessages(r crs.Request, form envelope.Form, copied []
 		}
 		copied = decoded
 	}
-	texts := newMessageTexts(r.Header, p.bodyLimit())
+	texts := p.newMessageTexts(r.Header, r.Waiter.Account)
+	defer texts.memory.Release()
 	for rest := copied; len(rest) >= envelope.Size && !texts.truncated; {
 		size := envelope.MessageSize(rest)
 		have := min(size, int64(len(rest)))
 		texts.add(rest[0], rest[envelope.Size:have], have == size)
+		if texts.short {
+			return withoutMemory() // the head of a call is inspected before its messages
+		}
 		rest = rest[have:]
 	}
 	r.Header = maps.Clone(r.Header)

@@ -125,7 +125,7 @@ func (f *Firewall) inspectHead(p *RequestPolicy, req *Request, x Exchange) error
 // inspectWithBody reads the body if it is inspected, and inspects the request.
 func (f *Firewall) inspectWithBody(p *RequestPolicy, req *Request, x Exchange) (Inspection, error) {
 	h := req.HTTP.Header
-	if !p.mayRead(h, nil) {
+	if !p.mayRead(h, nil, req.Body.Account()) {
 		return nil, f.inspectHead(p, req, x)
 	}
 	result, err := p.readBody(h, req.Body)
@@ -176,7 +176,7 @@ func (f *Firewall) inspectWithoutMemory(p *RequestPolicy, req *Request, x Exchan
 func (p *RequestPolicy) readBody(h http.Header, b *body.Request) (body.Result, error) {
 	switch {
 	case !p.alwaysReads(h):
-		return b.ReadPrefix(p.bodyLimit(), func(begin []byte) bool { return p.mayRead(h, begin) })
+		return b.ReadPrefix(p.bodyLimit(), func(begin []byte) bool { return p.mayRead(h, begin, b.Account()) })
 	case p.forwardsLarge:
 		return b.ReadPrefix(p.bodyLimit(), nil)
 	}

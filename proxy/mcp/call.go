@@ -51,7 +51,7 @@ func (x *Exchange) Watch(status int, h http.Header) io.Writer {
 	}
 	a.isEvents = header.MediaType(h) == "text/event-stream"
 	a.extendable = a.isEvents && h["Content-Length"] == nil && h["Content-Encoding"] == nil
-	a.watch.Begin(h, a.see, x.endEvent)
+	a.watch.Begin(h, x.Body.Account(), a.see, x.endEvent)
 	return &a.watch
 }
 

@@ -1,7 +1,6 @@
 package mcp
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"net/http"
@@ -100,7 +99,7 @@ func (x *Exchange) decompress(h http.Header, b *body.Response) error {
 		return &UnreadableList{err}
 	}
 	delete(h, "Content-Encoding")
-	return b.Replace(bytes.Clone(plain.Bytes()))
+	return b.Replace(plain.Bytes())
 }
 
 // filterMessage returns a copy of a message of the server, with only the caller's part of its lists.

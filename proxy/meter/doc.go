@@ -12,8 +12,8 @@
 // # Invariants
 //
 //  1. A Reading keeps nothing of a body but a few numbers and names. Its memory does not depend on the length of the
-//     body, except for the window of a compressed one, which is at most 16 MiB.
-//  2. The cost does not depend on how a body is cut into parts.
+//     body, unless that is compressed. The budget then pays for its beginning or for its decoder.
+//  2. The cost does not depend on how a body is cut into parts, or on how much memory is free.
 //  3. A JSON member counts only at its expected path. Text within a string, which a caller may have chosen, is never a
 //     number.
 //

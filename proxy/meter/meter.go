@@ -9,6 +9,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/decimal"
+	"sluice/internal/memory"
 	"sluice/proxy/wire/coding"
 )
 
@@ -64,15 +65,17 @@ type Request struct {
 	Caller  uint64 // a hash of who sends it
 	Method  string
 	Path    string
-	Upgrade bool   // it asks for another protocol, such as WebSocket
-	Body    []byte // as much of it as has been read, decompressed
-	Length  int64  // of the whole body, if that is known
+	Upgrade bool           // it asks for another protocol, such as WebSocket
+	Body    []byte         // as much of it as has been read, decompressed
+	Length  int64          // of the whole body, if that is known
+	Memory  memory.Account // pays for decompressing the response
 }
 
 // Reading follows one request. One goroutine uses it, and must call End.
 type Reading struct {
 	m          *Meter
 	caller     uint64
+	account    memory.Account
 	prompt     prompt
 	promptRead int64         // how many bytes of the body Begin has got
 	whole      *promptReader // see WholePrompt
@@ -96,7 +99,7 @@ type Reading struct {
 
 // Begin begins to follow a request.
 func (m *Meter) Begin(req Request) *Reading {
-	r := &Reading{m: m, caller: req.Caller}
+	r := &Reading{m: m, caller: req.Caller, account: req.Memory}
 	if m.kind == conf.FromUsage {
 		r.prompt, r.promptRead = readPrompt(&req), int64(len(req.Body))
 		r.upgrade = req.Upgrade
@@ -162,7 +165,7 @@ func (r *Reading) most(maxTokens float64) float64 {
 }
 
 // Head takes the head of the service's response. It returns the writer for the body as the service sends it, or nil
-// when that is of no interest. The writer never fails, and keeps nothing.
+// when that is of no interest. The writer never fails.
 func (r *Reading) Head(status int, h http.Header) io.Writer {
 	r.status = status
 	mediaType := h.Get("Content-Type")
@@ -184,7 +187,7 @@ func (r *Reading) Head(status int, h http.Header) io.Writer {
 	}
 	// Clients ignore a name that is no compression, such as none or utf-8.
 	if c := coding.Named(h.Get("Content-Encoding")); c != coding.Identity && c != coding.Unknown {
-		r.decompressor = newDecompressor(c.DecodeStream, &r.body)
+		r.decompressor = &decompressor{coding: c, to: &r.body, memory: r.account.Reservation()}
 		return r.decompressor
 	}
 	return &r.body

@@ -6,6 +6,7 @@ import (
 	"github.com/klauspost/compress/flate"
 
 	"sluice/conf"
+	"sluice/proxy/wire/coding"
 )
 
 // Socket reads the messages that a service sends on a WebSocket. Each is like an event of a stream, but the
@@ -33,7 +34,9 @@ func (s *Socket) BeginMessage(compressed bool) {
 	if compressed && s.r.decompressor == nil {
 		// One decoder reads all messages, because each may refer to those before it.
 		decode := func(from io.Reader, use func(io.Reader) error) error { return use(flate.NewReader(from)) }
-		s.r.decompressor = newDecompressor(decode, (*content)(s))
+		d := &decompressor{decoder: newPushDecoder(decode, (*content)(s)), memory: s.r.account.Reservation()}
+		d.memory.Set(coding.Deflate.DecoderBytes(nil))
+		s.r.decompressor = d
 	}
 }
 
@@ -87,7 +90,7 @@ func (s *Socket) EndMessage() (steps int64, ended bool) {
 
 // endSocket adds the cost of a response that the end of the connection has cut off.
 func (r *Reading) endSocket() {
-	unread := r.decompressor != nil && r.decompressor.failed
+	unread := r.decompressor != nil && r.decompressor.failed()
 	switch {
 	case r.usage.pieces > 0:
 		r.endUsage(false)

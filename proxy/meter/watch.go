@@ -3,11 +3,12 @@ package meter
 import (
 	"net/http"
 
+	"sluice/internal/memory"
 	"sluice/proxy/wire/coding"
 )
 
-// Watch shows a caller the values in a response of JSON or of events, while it passes. It holds no more than a few
-// hundred bytes of the response, and must not be copied.
+// Watch shows a caller the values in a response of JSON or of events, while it passes. If memory is short, those of a
+// response in zstd may come as late as End. A Watch must not be copied.
 type Watch struct {
 	body         body
 	decompressor *decompressor // nil: the response is not compressed
@@ -36,11 +37,11 @@ type Event struct {
 
 // Begin begins to watch the response with the header h. The caller writes the body to w, and then calls End. onEvent is
 // called after the values of each event.
-func (w *Watch) Begin(h http.Header, onValue func(Value), onEvent func(Event)) {
+func (w *Watch) Begin(h http.Header, account memory.Account, onValue func(Value), onEvent func(Event)) {
 	w.body.onValue = func(s *scanner) { onValue(Value{s}) }
 	w.body.onEvent = onEvent
 	if c := coding.Of(h); c.CanDecode() {
-		w.decompressor = newDecompressor(c.DecodeStream, &w.body)
+		w.decompressor = &decompressor{coding: c, to: &w.body, eager: true, memory: account.Reservation()}
 	}
 }
 

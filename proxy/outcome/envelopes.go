@@ -2,12 +2,11 @@ package outcome
 
 import (
 	"bytes"
-	"compress/gzip"
 	"encoding/base64"
 	"encoding/json"
-	"io"
 	"strings"
 
+	"sluice/proxy/wire/coding"
 	"sluice/proxy/wire/envelope"
 )
 
@@ -73,11 +72,9 @@ func (e *envelopes) status() string {
 	}
 	content := e.last[envelope.Size:]
 	if e.last[0]&envelope.Compressed != 0 {
-		r, err := gzip.NewReader(bytes.NewReader(content)) // the one compression that all implementations have
-		if err != nil {
-			return ""
-		}
-		content, _ = io.ReadAll(io.LimitReader(r, maxLast)) // the status may be in what could be read
+		var plain bytes.Buffer
+		coding.Gzip.CopyResponse(&plain, content, maxLast) // the one compression that all implementations have
+		content = plain.Bytes()
 	}
 	var end struct{ Error struct{ Code string } }
 	if json.Unmarshal(content, &end) == nil {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/internal/memory"
 	"sluice/proxy/meter"
 	"sluice/proxy/wire/header"
 )
@@ -31,13 +32,13 @@ type Upload interface{ Received() int64 }
 
 // Begin begins to follow the response with the header h. The caller writes the body to s, and s passes it on to next,
 // which may be nil. Then it calls End.
-func (s *Stream) Begin(h http.Header, upload Upload, next io.Writer) {
+func (s *Stream) Begin(h http.Header, account memory.Account, upload Upload, next io.Writer) {
 	s.upload, s.next = upload, next
 	s.status = header.Single(h["Grpc-Status"])
 	switch media := header.MediaType(h); {
 	case media == "text/event-stream":
 		s.events = new(meter.Watch)
-		s.events.Begin(h, s.seeValue, s.seeEvent)
+		s.events.Begin(h, account, s.seeValue, s.seeEvent)
 	case strings.HasPrefix(media, "application/grpc-web"), strings.HasPrefix(media, "application/connect+"):
 		s.envelopes = &envelopes{isBase64: strings.HasPrefix(media, "application/grpc-web-text")}
 	}

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"sluice/proxy/wire/coding"
+
+	"sluice/internal/memory"
 )
 
 // follow passes a body in parts of random sizes.
@@ -17,7 +19,7 @@ func follow(t *testing.T, random *rand.Rand, h http.Header, body string) *Stream
 	t.Helper()
 	var s Stream
 	var passed bytes.Buffer
-	s.Begin(h, new(upload), &passed)
+	s.Begin(h, memory.Account{}, new(upload), &passed)
 	for rest := body; rest != ""; {
 		n := 1 + random.IntN(min(len(rest), 1+random.IntN(40)))
 		s.Write([]byte(rest[:n]))
@@ -123,7 +125,7 @@ func TestAClientThatAnswersMessagesCanMakeItsCallFail(t *testing.T) {
 	for status, want := range map[string]Cause{"0": Response, "2": Client, "13": Client, "14": Failure} {
 		var s Stream
 		sent := &upload{10}
-		s.Begin(http.Header{"Content-Type": {"application/grpc"}}, sent, nil)
+		s.Begin(http.Header{"Content-Type": {"application/grpc"}}, memory.Account{}, sent, nil)
 		s.Write([]byte("a message"))
 		sent.bytes += 10
 		s.Write([]byte("another one"))

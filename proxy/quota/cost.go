@@ -48,6 +48,7 @@ func (r *request) beginReading(method string, content *body.Request) (*meter.Rea
 		return nil, nil
 	}
 	in, h := r.forMeter(method), r.head.HTTP.Header
+	in.Memory = content.Account()
 	if r.route.meter.ReadsPrompt() && body.Exists(r.head.HTTP) {
 		prompt, err := readPrompt(h, content)
 		if err != nil {

@@ -116,5 +116,5 @@ func (c *bodyChanges) content(b *body.Request, in coding.Coding) ([]byte, error)
 	if decoded != nil || err != nil {
 		return decoded, err
 	}
-	return in.Decompress(b.Bytes(), c.max)
+	return in.Decompress(b.Bytes(), c.max, b.ContentRoom())
 }

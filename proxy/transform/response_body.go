@@ -23,12 +23,17 @@ var errNotDecompressed = errors.New("the response cannot be decompressed")
 
 // changeResponse replaces a complete body in a coding by the changed one, which is compressed only if it was in gzip.
 func (c *bodyChanges) changeResponse(v *Values, b *body.Response, in coding.Coding) error {
-	text, size, err := c.smallContent(b.Bytes(), in)
+	copies := b.Account().Reservation()
+	defer copies.Release()
+	room := coding.Room{Memory: &copies, Use: memory.Response}
+	text, size, err := c.smallContent(b.Bytes(), in, room)
+	if err == memory.ErrShort {
+		return err
+	}
 	if err != nil {
 		return errNotDecompressed
 	}
-	copies, copyBytes := b.Account().Reservation(), int64(size)
-	defer copies.Release()
+	copyBytes := int64(size)
 	isCompressed := len(text) < size
 	if isCompressed {
 		copyBytes *= 2
@@ -46,7 +51,10 @@ func (c *bodyChanges) changeResponse(v *Values, b *body.Response, in coding.Codi
 		copies.Set(copyBytes)
 	}
 	if isCompressed {
-		text, _ = in.Decompress(b.Bytes(), size) // smallContent has read it to its end
+		text, err = in.Extract(b.Bytes(), size, room)
+		if err != nil {
+			return err
+		}
 	}
 	changed, err := c.change(v, text)
 	if err != nil {
@@ -61,14 +69,9 @@ func (c *bodyChanges) changeResponse(v *Values, b *body.Response, in coding.Codi
 
 // smallContent returns the size of a body without its coding. It also returns that content, unless it is large and
 // would have to be decompressed.
-func (c *bodyChanges) smallContent(whole []byte, in coding.Coding) (text []byte, size int, err error) {
+func (c *bodyChanges) smallContent(whole []byte, in coding.Coding, room coding.Room) ([]byte, int, error) {
 	if in == coding.Identity {
 		return whole, len(whole), nil
 	}
-	text, err = in.Decompress(whole, min(c.max, smallResponseBytes))
-	if !errors.Is(err, coding.ErrTooLarge) {
-		return text, len(text), err
-	}
-	size, err = in.DecodedSize(whole, c.max)
-	return nil, size, err
+	return in.Measure(whole, c.max, room)
 }

@@ -1,7 +1,8 @@
 // Package coding reads and writes the content codings of HTTP (RFC 9110 §8.4.1): gzip, deflate, zstd and brotli.
 // The firewall, transformations, authorizers and the meter all decompress through it, so they read a body alike.
 //
-// Nothing here bounds the size of a result by itself: each function takes a limit, or leaves it to its caller.
+// The sender chooses how much a decoder allocates, so that is bounded for the whole node. Decoders of bodies in memory
+// take turns, and their content counts against the memory budget. The decoder of a stream counts against it itself.
 package coding
 
 import (

@@ -3,9 +3,9 @@ package coding
 import (
 	"bufio"
 	"bytes"
-	"errors"
 	"io"
 	"sync"
+	"weak"
 
 	"github.com/andybalholm/brotli"
 	"github.com/klauspost/compress/flate"
@@ -16,22 +16,33 @@ import (
 	"sluice/internal/must"
 )
 
-// Errors of decoding.
-var (
-	ErrTooLarge  = errors.New("too large when decompressed")
-	ErrMalformed = errors.New("not in its content coding")
-)
+var gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
 
-// maxZstdWindow is the largest window that HTTP allows (RFC 9659).
-const maxZstdWindow = 8 << 20
+// idleZstdReaders keeps decoders with their windows until the next garbage collection. A sync.Pool would keep one for
+// each core, however few are in use at once.
+var idleZstdReaders = make(chan weak.Pointer[zstd.Decoder], 16)
 
-var (
-	gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
-	zstdReaders = sync.Pool{New: func() any {
-		return must.Get(zstd.NewReader(nil,
-			zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(maxZstdWindow)))
-	}}
-)
+func takeZstdReader() *zstd.Decoder {
+	for {
+		select {
+		case idle := <-idleZstdReaders:
+			if z := idle.Value(); z != nil {
+				return z
+			}
+		default:
+			return must.Get(zstd.NewReader(nil,
+				zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(maxZstdWindow)))
+		}
+	}
+}
+
+func putZstdReader(z *zstd.Decoder) {
+	_ = z.Reset(nil) // releases the body; with nil it never fails
+	select {
+	case idleZstdReaders <- weak.Make(z):
+	default:
+	}
+}
 
 // HasZlibHeader reports whether deflate data begins with the frame that HTTP requires (RFC 1950 §2.2). Some senders
 // omit it.
@@ -44,7 +55,8 @@ func HasZlibHeader(b []byte) bool {
 	return method == 8 && check%31 == 0
 }
 
-// DecodeStream calls read with a reader of the decompressed stream. read must limit how much it takes.
+// DecodeStream calls read with a reader of the decompressed stream. read must limit how much it takes. The decoder takes
+// no turn, because it waits for the network, so the caller reserves [Coding.DecoderBytes] for it.
 func (c Coding) DecodeStream(compressed io.Reader, read func(io.Reader) error) error {
 	if c != Deflate {
 		return c.decode(compressed, false, read)
@@ -54,13 +66,26 @@ func (c Coding) DecodeStream(compressed io.Reader, read func(io.Reader) error) e
 	return c.decode(buffered, HasZlibHeader(begin), read)
 }
 
-// Decode is DecodeStream for a body in memory. It returns ErrMalformed if bytes follow the compressed data.
-func (c Coding) Decode(compressed []byte, read func(io.Reader) error) error {
-	from := bytes.NewReader(compressed) // an io.ByteReader, so a decoder reads no more than it needs
-	if err := c.decode(from, HasZlibHeader(compressed), read); err != nil {
+// decodeInTurn calls read with a reader of up to limit bytes of the content of a body in memory. read must not wait for
+// anything. The error is ErrMalformed if input is left over.
+func (c Coding) decodeInTurn(compressed []byte, limit int, w waiter, read func(io.Reader) error) error {
+	rest := bytes.NewReader(compressed) // an io.ByteReader, so a decoder reads no more than it needs
+	var from io.Reader = rest
+	begin := compressed
+	if c == Brotli && len(compressed) > 0 {
+		begin = []byte{narrowBrotliWindow(compressed[0], limit)}
+		rest.Reset(compressed[1:])
+		from = io.MultiReader(bytes.NewReader(begin), rest)
+	}
+	t, err := w.takeTurn(c, c.DecoderBytes(begin)+int64(w.contentBytes))
+	if err != nil {
 		return err
 	}
-	if from.Len() > 0 {
+	defer t.end()
+	err = c.decode(from, HasZlibHeader(compressed), func(r io.Reader) error {
+		return read(io.LimitReader(r, int64(limit)))
+	})
+	if err != nil || rest.Len() > 0 {
 		return ErrMalformed
 	}
 	return nil
@@ -85,11 +110,8 @@ func (c Coding) decode(from io.Reader, zlibHeader bool, read func(io.Reader) err
 		}
 		return read(z)
 	case Zstd:
-		z := zstdReaders.Get().(*zstd.Decoder)
-		defer func() {
-			_ = z.Reset(nil) // releases the body; with nil it never fails
-			zstdReaders.Put(z)
-		}()
+		z := takeZstdReader()
+		defer putZstdReader(z)
 		if err := z.Reset(from); err != nil {
 			return err
 		}
@@ -98,48 +120,4 @@ func (c Coding) decode(from io.Reader, zlibHeader bool, read func(io.Reader) err
 		return read(brotli.NewReader(from))
 	}
 	return ErrMalformed
-}
-
-// Decompress returns the content of a whole body, which is not nil. The error is ErrTooLarge if that has more than
-// limit bytes, or ErrMalformed.
-func (c Coding) Decompress(compressed []byte, limit int) ([]byte, error) {
-	plain, err := c.decodeUpTo(compressed, limit+1)
-	switch {
-	case len(plain) > limit:
-		return nil, ErrTooLarge
-	case err != nil:
-		return nil, ErrMalformed
-	}
-	return plain, nil
-}
-
-// DecodedSize returns the size of what Decompress would return, or an error, and needs no memory for the content.
-func (c Coding) DecodedSize(compressed []byte, limit int) (int, error) {
-	var size int64
-	err := c.Decode(compressed, func(r io.Reader) (err error) {
-		size, err = io.Copy(io.Discard, io.LimitReader(r, int64(limit)+1))
-		return err
-	})
-	if size > int64(limit) {
-		return 0, ErrTooLarge
-	}
-	return int(size), err
-}
-
-// DecompressPrefix returns up to limit bytes of the content of a body that may be cut off, or nil if there are none.
-func (c Coding) DecompressPrefix(compressed []byte, limit int) []byte {
-	plain, _ := c.decodeUpTo(compressed, limit) // the body may end before its content
-	if len(plain) == 0 {
-		return nil
-	}
-	return plain
-}
-
-func (c Coding) decodeUpTo(compressed []byte, limit int) ([]byte, error) {
-	plain := bytes.NewBuffer([]byte{})
-	err := c.Decode(compressed, func(r io.Reader) error {
-		_, err := plain.ReadFrom(io.LimitReader(r, int64(limit)))
-		return err
-	})
-	return plain.Bytes(), err
 }

@@ -36,16 +36,17 @@ func TestEveryCodingIsReadAlikeFromMemoryAndFromAStream(t *testing.T) {
 		}
 		in, compressed := Named(c.name), buffer.Bytes()
 
-		if got, err := in.Decompress(compressed, len(content)); string(got) != content || err != nil {
+		if got, err := in.Decompress(compressed, len(content), anyRoom()); string(got) != content || err != nil {
 			t.Errorf("%s: got %d bytes and %v", c.what, len(got), err)
 		}
-		if _, err := in.Decompress(compressed, len(content)-1); !errors.Is(err, ErrTooLarge) {
+		if _, err := in.Decompress(compressed, len(content)-1, anyRoom()); !errors.Is(err, ErrTooLarge) {
 			t.Errorf("%s above the limit: got %v, want ErrTooLarge", c.what, err)
 		}
-		if _, err := in.Decompress(append(bytes.Clone(compressed), "more"...), len(content)); !errors.Is(err, ErrMalformed) {
+		withMore := append(bytes.Clone(compressed), "more"...)
+		if _, err := in.Decompress(withMore, len(content), anyRoom()); !errors.Is(err, ErrMalformed) {
 			t.Errorf("%s with more behind it: got %v, want ErrMalformed", c.what, err)
 		}
-		if got := in.DecompressPrefix(compressed, 10); string(got) != content[:10] {
+		if got, _ := in.DecompressPrefix(compressed, 10, anyRoom()); string(got) != content[:10] {
 			t.Errorf("%s: the prefix is %q", c.what, got)
 		}
 		var streamed bytes.Buffer
