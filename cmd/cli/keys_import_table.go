@@ -112,7 +112,9 @@ func (t *keyTable) keys(ignored []string) (keys []oldKey, leftOut []string, _ er
 			}
 			if mayRestrict(t.header[i], value) {
 				return nil, nil, fmt.Errorf("line %d: the column %s is unknown, and may restrict the keys; "+
-					"rename it to one of %s, or add --ignore-column %[2]s", line, t.called(i), strings.Join(keyColumns, ", "))
+					"first delete the rows of keys that are revoked, disabled or expired, or they become valid again; "+
+					"then rename the column to one of %s, or add --ignore-column %[2]s",
+					line, t.called(i), strings.Join(keyColumns, ", "))
 			}
 			if !slices.Contains(leftOut, t.called(i)) {
 				leftOut = append(leftOut, t.called(i))
@@ -139,8 +141,11 @@ func (t *keyTable) isIgnored(i int, ignored []string) bool {
 var (
 	restrictingTitle = regexp.MustCompile(`(?i)expir|valid|until|ttl|activ|abled|revo[kc]|block|suspend|delet|status|` +
 		`scope|permi|role|group|acl|allow|deny|whitelist|restrict|limit|quota|route|path|method|origin|cidr|network|` +
+		`(en|dis)able|banned|locked|archiv|cancel|remov|retir|terminated|withdraw|discard|destroy|trash|paused|frozen|` +
+		`compromis|leaked|not.?after|(^|[^a-z])(exp|(end(s|ed)?|closed)(at|on|date|time)?)([^a-z]|$)|` +
 		`(^|[^a-z])(ips?|state)([^a-z]|$)|^\s*ad+res`)
-	switchValue = regexp.MustCompile(`(?i)^(true|false|yes|no|(in)?active|(en|dis)abled|revoked|expired|blocked)$`)
+	switchValue = regexp.MustCompile(`(?i)^(true|false|yes|no|(in)?active|(en|dis)abled|revoked|expired|b?locked|` +
+		`deactivated|suspended|deleted|removed|banned|archived|cancell?ed|retired|terminated|paused|invalid)$`)
 )
 
 // mayRestrict reports whether a cell of an unknown column may say that the key opens less than it would without it: by

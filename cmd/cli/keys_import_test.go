@@ -97,6 +97,26 @@ func TestKeysAreReadFromTheFilesOfOtherGateways(t *testing.T) {
 	}
 }
 
+func TestAColumnThatEndsKeysFirstAsksToDeleteTheirRows(t *testing.T) {
+	cells := map[string]string{"is_active": "f", "enable": "0", "Zustand": "suspended", "": "deleted", "exp": "1600000000"}
+	for title := range strings.FieldsSeq(`revoked_at disabled_at expired_on deleted_at deactivatedAt banned_at locked_at
+		archived_at cancelled_at removed_at retired_at terminated_at discarded_at ends_at endDate not_after closed_at`) {
+		cells[title] = "2020-11-02 10:00:00+00"
+	}
+	for title, value := range cells {
+		_, _, err := parseOldKeys([]byte("key,"+title+"\ngood,\nold,"+value+"\n"), "", nil)
+		before, _, _ := strings.Cut(fmt.Sprint(err), "--ignore-column")
+		if !strings.Contains(before, "delete the rows") {
+			t.Errorf("%s=%s: %v, want the advice to delete rows before that to ignore the column", title, value, err)
+		}
+	}
+	for title := range strings.FieldsSeq("created_at last_used_at exported_at vendor backend") {
+		if _, _, err := parseOldKeys([]byte("key,"+title+"\ngood,2020-11-02\n"), "", nil); err != nil {
+			t.Errorf("%s: %v, want no error", title, err)
+		}
+	}
+}
+
 func TestADamagedFileGivesKeysOrAnError(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	const marks = "\"{}[]:,;\n\t &*-"
