@@ -158,6 +158,9 @@ func (f *newFile) draft(cmd *cobra.Command, d *draft.Draft, compile func(*conf.D
 	}
 	out := cmd.ErrOrStderr()
 	fmt.Fprintf(out, "%s: %s, %s\n", f.path, plural(services, "service"), plural(routes, "route"))
+	if n := d.LeftOut(); n > 0 {
+		fmt.Fprintf(out, "The import has left out %s.\n", plural(n, "route"))
+	}
 	if len(remarks) > 0 {
 		fmt.Fprintf(out, "Read its comments: they have %s about what is different, or could not be carried over.\n",
 			plural(len(remarks), "remark"))

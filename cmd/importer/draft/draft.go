@@ -15,6 +15,7 @@
 //     and others the first: see [Arrange].
 //  4. What may protect a route and is not understood closes it: see [Close] and [Draft.Guard]. A route that is left
 //     out does not leave its requests to another one.
+//  5. No route can be reached from further away than in the source: see [Exposes].
 package draft
 
 import (
@@ -42,6 +43,7 @@ type Draft struct {
 	Services  []*Element[conf.Service]
 	Routes    []*Route
 	Remarks   []Remark // about no element
+	Dropped   int      // routes of the source that have only a remark, and no element
 
 	byText, byName map[string]*Element[conf.Service]
 
@@ -60,6 +62,7 @@ type Element[T any] struct {
 	// Incomplete is Off for a route whose conditions are known: its requests get 503, and no other route.
 	Incomplete bool
 	// Vague is set when the source has conditions that sluice has not, so that only some of the requests are meant.
+	// For a listener, it says that the address is only an example.
 	Vague bool
 	// Closed is set when a route requires a credential in place of a protection that is not carried over.
 	Closed bool
@@ -239,6 +242,12 @@ func (d *Draft) Count() (services, routes int, remarks []Remark) {
 		return duplicate
 	})
 	return services, routes, remarks
+}
+
+// LeftOut returns the number of routes that are not in force.
+func (d *Draft) LeftOut() int {
+	_, inForce, _ := d.Count()
+	return d.Dropped + len(d.Routes) - inForce
 }
 
 // DropService removes a route's service, and the settings that only matter to a route with one.

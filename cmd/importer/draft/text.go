@@ -25,6 +25,7 @@ func (d *Draft) Text(path string, check func(*conf.Document) conf.Problems) ([]b
 		d.settings = append(d.settings, &Element[[]*yaml.Node]{Name: member[0].Value, Value: member})
 	}
 	for {
+		d.keepLocal()
 		text := d.render()
 		doc, problems := conf.LoadText(path, text, os.LookupEnv)
 		if problems.Err() == nil {

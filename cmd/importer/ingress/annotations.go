@@ -333,6 +333,7 @@ func (m *migration) settings() (all crossplane.Directives) {
 	for _, v := range m.controller.Get("data").Members() {
 		switch name := v.Key(); {
 		case v.Text() == "", name == "allow-snippet-annotations", slices.Contains(hstsSettings, name):
+		case name == bindAddress:
 		case guarding.MatchString(name):
 			d := directive(v, unknown)
 			d.Comment = &name

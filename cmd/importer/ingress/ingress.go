@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"path"
 	"slices"
 	"strings"
@@ -23,6 +24,9 @@ import (
 
 // secretsFolder is where the chart mounts the Secrets of its value tlsSecrets.
 const secretsFolder = "/etc/tls/"
+
+// bindAddress is the key of the controller's ConfigMap that lists the addresses on which it listens.
+const bindAddress = "bind-address"
 
 // migration has the state of one import.
 type migration struct {
@@ -241,8 +245,11 @@ func (m *migration) server(h *host) {
 		first = []string{"default_server"}
 	}
 	add("server_name", cmp.Or(h.name, "_"))
-	add("listen", append([]string{"8080"}, first...)...)
-	add("listen", append([]string{"8443", "ssl"}, first...)...) // also without a certificate of its own
+	for ip := range strings.SplitSeq(m.controller.Get("data").Get(bindAddress).Text(), ",") {
+		ip = strings.Trim(ip, " []")
+		add("listen", append([]string{net.JoinHostPort(ip, "8080")}, first...)...)
+		add("listen", append([]string{net.JoinHostPort(ip, "8443"), "ssl"}, first...)...) // also without a certificate
+	}
 	if h.certificate != "" {
 		add("ssl_certificate", h.certificate+"tls.crt")
 		add("ssl_certificate_key", h.certificate+"tls.key")

@@ -73,7 +73,7 @@ func Read(file string) (*draft.Draft, error) {
 	}
 	m.draft.Listeners = []*draft.Element[conf.Listener]{
 		{
-			Heading: "Kong's default port is 8000; for its port 8443, add a listener with tls",
+			Heading: "Kong's default; write your proxy_listen if that is private, and for its port 8443, add a listener with tls",
 			Value:   conf.Listener{Address: ":" + m.draft.FreePort(8000)},
 		},
 	}

@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"slices"
@@ -81,15 +82,24 @@ func newServer(m *migration, d *crossplane.Directive, s *scope) *server {
 	}
 	m.use(legacy)
 	if len(srv.sockets) == 0 {
-		srv.sockets = []socket{{port: "80"}}
-		if l := s.one("listen"); l != nil && strings.HasPrefix(strings.Join(l.Args, ""), "unix:") {
-			srv.sockets = []socket{{host: "127.0.0.1", port: "8000"}} // for this machine alone, too
-		}
+		srv.sockets = []socket{substituteSocket(s.one("listen"))}
 	}
 	return srv
 }
 
-// parseListen reads the arguments of listen.
+// substituteSocket returns a socket that reaches no further than a listen that sluice cannot use, which may be nil.
+func substituteSocket(listen *crossplane.Directive) socket {
+	if listen == nil || len(listen.Args) == 0 {
+		return socket{port: "80"}
+	}
+	if strings.HasPrefix(listen.Args[0], "unix:") {
+		return socket{host: "127.0.0.1", port: "8000"}
+	}
+	s, _ := parseListen(listen.Args[:1])
+	return socket{host: s.host, port: "80"}
+}
+
+// parseListen reads the arguments of listen. If only the port is wrong, the result still has the host.
 func parseListen(args []string) (s socket, ok bool) {
 	if len(args) == 0 || strings.HasPrefix(args[0], "unix:") || slices.Contains(args, "quic") {
 		return socket{}, false
@@ -107,7 +117,7 @@ func parseListen(args []string) (s socket, ok bool) {
 		s.host = ""
 	}
 	if n, err := strconv.Atoi(s.port); err != nil || n < 1 || n > 65535 {
-		return socket{}, false
+		return s, false
 	}
 	s.tls = slices.Contains(args, "ssl")
 	s.proxy = slices.Contains(args, "proxy_protocol")
@@ -160,6 +170,10 @@ func (m *migration) together(port string) (kept []*server, err error) {
 		why := fmt.Sprintf("it listens on port %s only, but sluice serves its routes on every listener; "+
 			"make a configuration of its own with: sluice config import nginx --port %[1]s", s.sockets[0].port)
 		m.lose(m.draft, s.block, why)
+		locations := slices.DeleteFunc(flat(s.block.Block), func(d *crossplane.Directive) bool {
+			return d.Directive != "location"
+		})
+		m.draft.Dropped += max(len(locations), 1)
 	}
 	m.confine(kept, groups)
 	return kept, nil
@@ -167,12 +181,10 @@ func (m *migration) together(port string) (kept []*server, err error) {
 
 // confine sees to it that no server can be reached from further away than before.
 func (m *migration) confine(servers []*server, groups []string) {
-	secure, public := map[string]bool{}, false
-	isPublic := func(sock socket) bool { return !net.ParseIP(sock.host).IsPrivate() }
+	secure := map[string]bool{}
 	for _, s := range servers {
 		for _, sock := range s.sockets {
 			secure[sock.port] = secure[sock.port] || sock.tls
-			public = public || isPublic(sock)
 		}
 	}
 	for _, s := range servers {
@@ -187,15 +199,47 @@ func (m *migration) confine(servers []*server, groups []string) {
 		}
 		s.sockets = kept
 	}
+	var listeners []socket
 	for _, s := range servers {
+		// Conditions on $server_port see the first socket, so that must not be an internal one.
+		slices.SortStableFunc(s.sockets, func(a, b socket) int {
+			return cmp.Compare(draft.ReachOf(b.host), draft.ReachOf(a.host))
+		})
 		for i := range s.sockets { // one ssl is enough for a port
 			s.sockets[i].tls = secure[s.sockets[i].port]
-		}
-		if public && !slices.ContainsFunc(s.sockets, isPublic) {
-			s.addUnsupportedGuard(s.scope.one("listen"),
-				"this is for a private network, but sluice serves its routes on every listener")
+			draft.Add(&listeners, s.sockets[i])
 		}
 	}
+	for _, s := range servers {
+		if s.exposedBy(listeners) {
+			s.addUnsupportedGuard(s.scope.one("listen"), draft.Exposed)
+		}
+	}
+}
+
+// exposedBy reports whether the listeners may serve the server to more clients than its own sockets did.
+func (s *server) exposedBy(listeners []socket) bool {
+	all, allSecure := hostsOf(listeners)
+	own, ownSecure := hostsOf(s.sockets)
+	// Its public socket may only redirect to an internal one with TLS.
+	byScheme := len(ownSecure) > 0 && slices.ContainsFunc(flat(s.block.Block), testsScheme)
+	return draft.Exposes(all, own) || (byScheme && draft.Exposes(allSecure, ownSecure))
+}
+
+// hostsOf returns the hosts of all sockets, and of those with TLS.
+func hostsOf(sockets []socket) (all, secure []string) {
+	for _, sock := range sockets {
+		all = append(all, sock.host)
+		if sock.tls {
+			secure = append(secure, sock.host)
+		}
+	}
+	return all, secure
+}
+
+// testsScheme reports whether a directive tells requests with TLS from others.
+func testsScheme(d *crossplane.Directive) bool {
+	return d.Directive == "if" && draft.Intersect(d.Args, []string{"$scheme", "$https", "$server_port", "$ssl_protocol"})
 }
 
 // allIn reports whether all servers listen in a group.

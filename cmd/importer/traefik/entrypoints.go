@@ -27,7 +27,8 @@ type entryPoint struct {
 // configuration, which may be another file.
 var usual = map[string]string{"web": ":80", "http": ":80", "websecure": ":443", "https": ":443", "web-secure": ":443"}
 
-// entryPoints finds the entry points that routers use. Those of the web are one site; otherwise it is the first.
+// entryPoints finds the entry points that routers use. Those of the web are one site; otherwise those of the first
+// router are. If their addresses are unknown, nothing says which router is public, so all are carried over.
 func (m *migration) entryPoints(routers []draft.Value) {
 	m.points = map[string]*entryPoint{}
 	static := m.root.Get("entryPoints")
@@ -51,6 +52,16 @@ func (m *migration) entryPoints(routers []draft.Value) {
 	m.main = m.pointsWhere((*entryPoint).site)
 	if len(m.main) == 0 {
 		m.main = m.pointsOf(routers[0])
+	}
+	applications := slices.DeleteFunc(slices.Clone(routers), isBuiltIn)
+	if len(applications) == 0 || !slices.ContainsFunc(m.main, (*entryPoint).unknown) {
+		return
+	}
+	m.main = nil
+	for _, r := range applications {
+		for _, p := range m.pointsOf(r) {
+			draft.Add(&m.main, p)
+		}
 	}
 }
 
@@ -112,16 +123,23 @@ func (m *migration) pointsOf(r draft.Value) (points []*entryPoint) {
 		points = m.pointsWhere(func(p *entryPoint) bool { return p.isDefault })
 	}
 	if len(points) == 0 {
-		points = m.pointsWhere(func(p *entryPoint) bool { return p.name != "traefik" })
+		points = m.pointsWhere(func(p *entryPoint) bool {
+			return p.name != "traefik" && !strings.HasSuffix(p.address, "/udp")
+		})
 	}
 	return points
+}
+
+// isMain reports whether a router has one of the entry points whose routers are carried over.
+func (m *migration) isMain(r draft.Value) bool {
+	return slices.ContainsFunc(m.pointsOf(r), func(p *entryPoint) bool { return slices.Contains(m.main, p) })
 }
 
 // reach returns the entry points on which a router is served with TLS and without. The routes of sluice are served on
 // every listener, so a router that is only on another port than those of the web is a comment.
 func (m *migration) reach(r draft.Value, e *draft.Route) (secure, plain []*entryPoint) {
 	points := m.pointsOf(r)
-	if !slices.ContainsFunc(points, func(p *entryPoint) bool { return slices.Contains(m.main, p) }) {
+	if !m.isMain(r) {
 		e.Off = true
 		e.Note(r.Get("entryPoints").Source(),
 			"sluice serves its routes on every listener; put this one into a configuration of its own if "+
@@ -155,10 +173,13 @@ func (m *migration) listeners() {
 	certificates := m.certificates()
 	for _, p := range m.pointsWhere(func(p *entryPoint) bool { return p.used || p.redirects }) {
 		e := &draft.Element[conf.Listener]{Value: conf.Listener{Address: p.address}}
-		if p.address == "" {
+		if p.unknown() {
 			e.Off = true
+			e.Vague = true
 			e.Value.Address = ":8080"
 			e.Remark(draft.Remark{Why: "write the address of the entry point " + p.name + elsewhere})
+		} else if !m.root.Get("entryPoints").Get(p.name).Get("address").Exists() {
+			e.Heading = "the files have no address for " + p.name + ", so it is taken to be public"
 		}
 		switch {
 		case p.tls:

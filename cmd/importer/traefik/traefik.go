@@ -20,6 +20,8 @@ type migration struct {
 	points map[string]*entryPoint // entry points by name
 	main   []*entryPoint          // those whose routers are carried over
 	order  map[draft.Source]int   // of the routers in the files
+	// upgrading has the routers that only redirect to HTTPS. Their routes forward the requests that have TLS.
+	upgrading map[draft.Source]bool
 	// The routes for requests with TLS and without, in order of priority.
 	secure, plain []*draft.Route
 	client        *conf.ClientTLS // the certificates that clients must show
@@ -38,6 +40,8 @@ func Read(path string) (*draft.Draft, error) {
 		root:  root,
 		http:  root.Get("http"),
 		order: map[draft.Source]int{},
+
+		upgrading: map[draft.Source]bool{},
 	}
 	routers := m.http.Get("routers").Members()
 	if len(routers) == 0 {
@@ -52,9 +56,7 @@ func Read(path string) (*draft.Draft, error) {
 	for _, r := range routers {
 		m.router(r)
 	}
-	secure := m.draft.Guard(m.secure)
-	plain := m.draft.Guard(m.plain)
-	m.draft.Routes, remarks = draft.Arrange(m.draft.Schemes(secure, plain))
+	m.draft.Routes, remarks = draft.Arrange(m.confinedRoutes(routers))
 	m.draft.Remark(remarks...)
 	m.listeners()
 	for _, name := range []string{"services", "middlewares", "serversTransports"} {
@@ -98,10 +100,12 @@ func (m *migration) router(r draft.Value) {
 	name := r.Get("service").Text()
 	services, ok := m.service(name, 1, 0)
 	upgrades := c.upgrades || !slices.ContainsFunc(plain, func(p *entryPoint) bool { return !p.redirects })
-	onlyRedirects := len(c.redirects) > 0 || (upgrades && len(secure) == 0)
+	m.upgrading[e.From] = upgrades && len(secure) == 0
+	onlyRedirects := len(c.redirects) > 0 || m.upgrading[e.From]
 	isNoop := strings.HasPrefix(name+"@", "noop@")
 	missing := !ok && !isNoop && !onlyRedirects
-	if missing && strings.HasSuffix(name, "@internal") {
+	if missing && isBuiltIn(r) {
+		m.draft.Dropped++
 		m.draft.Remark(r.Get("service").Lost("see the admin UI and the metrics on the admin address")...)
 		r.Done()
 		return

@@ -347,6 +347,19 @@ func answerOf(t *testing.T, base, method, host, path, body string, fields ...str
 	return fmt.Sprintf("%+v %s", got, seen)
 }
 
+func TestImportCountsTheRoutesThatItLeavesOut(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "kong.yaml")
+	testkit.WriteTemplate(t, file, `_format_version: "3.0"
+services: [{url: "http://127.0.0.1:1", routes: [{paths: [/a]}, {paths: ["~/b/.*/c"]}]}]
+routes: [{paths: [/without-service]}]
+`, nil)
+	out, code := cli.Combined(t, "import", "kong", file, "--config", "-")
+	if code != 0 || !strings.Contains(out, "left out 2 routes") {
+		t.Errorf("exit code %d, want 0 and two routes that are left out\n%s", code, out)
+	}
+}
+
 func TestImportNamesWhatItReads(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

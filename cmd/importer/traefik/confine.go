@@ -1,0 +1,109 @@
+package traefik
+
+import (
+	"net"
+	"slices"
+	"strings"
+
+	"sluice/cmd/importer/draft"
+)
+
+// This file sees to it that no router can be reached from further away than before.
+
+// host returns the host of the entry point's address. An unknown address is like a name that no other one has.
+func (p *entryPoint) host() string {
+	host, _, err := net.SplitHostPort(p.address)
+	if err != nil {
+		return "entry point " + p.name
+	}
+	return host
+}
+
+// forWeb reports whether the entry point has a name or a port of the web, also as containers without privileges have.
+func (p *entryPoint) forWeb() bool {
+	_, port, _ := net.SplitHostPort(p.address) // "" if it is unknown
+	return p.site() || usual[p.name] != "" || slices.Contains([]string{"8000", "8080", "8443"}, port)
+}
+
+// onlyRedirects reports whether no request on the entry point comes to a router.
+func (p *entryPoint) onlyRedirects() bool { return p.redirects && !p.tls }
+
+func (p *entryPoint) unknown() bool { return p.address == "" }
+
+func hostsOf(points []*entryPoint) (hosts []string) {
+	for _, p := range points {
+		hosts = append(hosts, p.host())
+	}
+	return hosts
+}
+
+// isBuiltIn reports whether a router leads to Traefik itself, such as to its dashboard.
+func isBuiltIn(r draft.Value) bool { return strings.HasSuffix(r.Get("service").Text(), "@internal") }
+
+// exposed returns the routers that the listeners may serve to more clients than their entry points did.
+func (m *migration) exposed(routers []draft.Value) map[draft.Source]draft.Value {
+	listeners := m.pointsWhere(func(p *entryPoint) bool { return (p.used || p.redirects) && !p.onlyRedirects() })
+	// Without the static configuration, a router that names no entry point may have one that no router names.
+	everywhere := func(r draft.Value) bool { return len(r.Get("entryPoints").Texts()) == 0 && !isBuiltIn(r) }
+	unseen := !m.root.Get("entryPoints").Exists() && slices.ContainsFunc(routers, everywhere)
+	publicWeb := slices.ContainsFunc(listeners, func(p *entryPoint) bool {
+		return p.forWeb() && draft.ReachOf(p.host()) == draft.Public
+	})
+	found := map[draft.Source]draft.Value{}
+	for _, r := range routers {
+		own := m.pointsOf(r)
+		if serving := slices.DeleteFunc(slices.Clone(own), (*entryPoint).onlyRedirects); len(serving) > 0 {
+			own = serving
+		}
+		hosts := hostsOf(listeners)
+		if unseen && !everywhere(r) {
+			hosts = append(hosts, "")
+		}
+		// A firewall, or the ports that a container publishes, may keep clients from another port.
+		otherPort := publicWeb && !slices.ContainsFunc(own, (*entryPoint).forWeb)
+		if otherPort || !m.isMain(r) || draft.Exposes(hosts, hostsOf(own)) {
+			found[r.Source()] = r
+		}
+	}
+	return found
+}
+
+// confinedRoutes returns the routes for all listeners, with those closed that may be internal. The first match wins.
+func (m *migration) confinedRoutes(routers []draft.Value) []*draft.Route {
+	exposed := m.exposed(routers)
+	internal := func(e *draft.Route) bool { return exposed[e.From].Exists() }
+	secure := m.draft.Guard(draft.PublicFirst(m.secure, internal))
+	plain := m.draft.Guard(draft.PublicFirst(m.plain, internal))
+	routes := m.draft.Schemes(secure, plain)
+	withheld := slices.DeleteFunc(slices.Clone(routes), func(e *draft.Route) bool { return !internal(e) })
+	for _, e := range routes {
+		switch {
+		case e.Vague && internal(e):
+			e.Note(e.From, draft.Exposed)
+		case e.Off, e.Absent:
+		case internal(e):
+			m.closeExposed(e, exposed[e.From])
+		case m.upgrading[e.From] && e.Value.Service != "" && overlapsAny(e, withheld):
+			draft.Close(e, e.From, "this only redirected to HTTPS, where its router may be internal")
+		}
+	}
+	return routes
+}
+
+// closeExposed closes a route of the router r.
+func (m *migration) closeExposed(e *draft.Route, r draft.Value) {
+	why := draft.Exposed
+	if slices.ContainsFunc(m.pointsOf(r), (*entryPoint).unknown) {
+		why = "its entry point has no address here" + elsewhere + "; " + why
+	}
+	draft.Close(e, e.From, why)
+}
+
+// overlapsAny reports whether a route has a host and a path in common with one of the others.
+func overlapsAny(e *draft.Route, others []*draft.Route) bool {
+	return slices.ContainsFunc(others, func(other *draft.Route) bool {
+		_, hosts := draft.MeetHosts(e.Value.Hosts.First(), other.Value.Hosts.First())
+		_, paths := draft.MeetPaths(e.Value.Path, other.Value.Path)
+		return hosts && paths
+	})
+}
