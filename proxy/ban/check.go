@@ -36,6 +36,7 @@ type Check struct {
 	heldBack        *bans.Entry    // an automatic ban of the address, which spares the request so far; see spare.go
 	pending         *bans.Entry    // applies unless the credential turns out to be an allowed one
 	tokenRequest    *copiedBody    // nil: the request is not for a token endpoint
+	propfind        *copiedBody    // nil: the request is no PROPFIND with a small body and without a credential
 
 	otherPaths []string // other readings of the path
 }

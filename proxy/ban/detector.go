@@ -61,10 +61,10 @@ func (c *Check) Observation(trust *inbound.Trust, authorizer Authorizer) detecto
 		switch {
 		case !c.isRejectedRead():
 		case who.IsVerified():
-			o.Guess = c.guessOfHead()
+			o.Guess = c.guessOfRead()
 			o.ByService = true
 		case c.wasAskedForPassword():
-			o.Guess = c.guessOfHead()
+			o.Guess = c.guessOfRead()
 		}
 	}
 	return o
@@ -191,10 +191,16 @@ func (c *Check) hasStatusOfFailedLogin() bool {
 	return failsAt(c.head.Path) || slices.ContainsFunc(c.otherPaths, failsAt)
 }
 
-// CopyTokenRequest keeps the small body of a request to a token endpoint, which tells what kind it is.
-func (c *Check) CopyTokenRequest(b *body.Request) {
-	small := c.head.HTTP.ContentLength > 0 && c.head.HTTP.ContentLength <= detector.MaxPollBytes
-	if small && c.head.HTTP.URL.RawQuery == "" && c.rules.detector.MayBePolled(c.head.Path) {
+// CopyBody keeps a small body that the detector needs. That of a PROPFIND tells whether it is a repeat, and that of a
+// request to a token endpoint tells what kind it is.
+func (c *Check) CopyBody(b *body.Request) {
+	r := c.head.HTTP
+	switch {
+	case r.ContentLength <= 0:
+	case r.ContentLength <= maxPropfindBytes && c.isAnonymousPropfind():
+		c.propfind = new(copiedBody)
+		b.Filter(c.propfind)
+	case r.ContentLength <= detector.MaxPollBytes && r.URL.RawQuery == "" && c.rules.detector.MayBePolled(c.head.Path):
 		c.tokenRequest = new(copiedBody)
 		b.Filter(c.tokenRequest)
 	}

@@ -47,19 +47,40 @@ func isIgnoredPart(part string) bool {
 	return strings.HasPrefix(variable, "REQUEST_HEADERS") && ignoredFields.Has(name)
 }
 
-// isRejectedRead reports whether a service has responded with 401 to a GET or HEAD, which had no body and was not
-// for a login.
+// isRejectedRead reports whether a service has responded with 401 to a GET, a HEAD or an anonymous PROPFIND, which
+// was not for a login. Only the PROPFIND may have a body, and all of that must be known.
 func (c *Check) isRejectedRead() bool {
 	rec := c.record
 	switch {
 	case rec.Origin != response.FromUpstream || rec.Status != http.StatusUnauthorized:
 		return false
-	case rec.Method != http.MethodGet && rec.Method != http.MethodHead:
+	case rec.Method != http.MethodGet && rec.Method != http.MethodHead && !c.isAnonymousPropfind():
 		return false
-	case body.Exists(c.head.HTTP):
+	case body.Exists(c.head.HTTP) && !c.hasWholePropfind():
 		return false
 	}
 	return !c.isLoginForAnyMethod(c.head.Path) && !slices.ContainsFunc(c.otherPaths, c.isLoginForAnyMethod)
+}
+
+// maxPropfindBytes bounds the list of properties that is kept of a PROPFIND (RFC 4918 §9.1).
+const maxPropfindBytes = 4 << 10
+
+// isAnonymousPropfind reports whether the request is the one with which WebDAV clients begin.
+func (c *Check) isAnonymousPropfind() bool {
+	return c.head.HTTP.Method == "PROPFIND" && !c.caller.HadCredential() && !c.caller.IsVerified()
+}
+
+func (c *Check) hasWholePropfind() bool {
+	r := c.head.HTTP
+	return c.propfind != nil && int64(len(c.propfind.copied)) == r.ContentLength && len(r.Trailer) == 0
+}
+
+// guessOfRead identifies a request for which isRejectedRead holds.
+func (c *Check) guessOfRead() detector.Guess {
+	if c.propfind == nil {
+		return c.guessOfHead()
+	}
+	return c.guessOfHead().With(c.propfind.copied)
 }
 
 // isLoginForAnyMethod also finds paths such as /otp, at which isLogin suspects only a POST.
