@@ -25,6 +25,7 @@ var (
 
 // matchRoute finds the routes that could serve the request. Which of them does may depend on the caller.
 func (req *request) matchRoute() *reject.Rejection {
+	req.match.Banned = req.bans.HoldsBackRejection()
 	rej := req.findCandidates()
 	if rej == nil || rej == responded {
 		return rej
@@ -81,6 +82,7 @@ func (req *request) keepMatchedFields() {
 // rejectAmbiguous returns the rejection of a request with several routes. For the operator, its cause names them.
 func (req *request) rejectAmbiguous() *reject.Rejection {
 	if req.match.IsTooLong() {
+		req.bans.NotePathTooLong()
 		return pathTooLong
 	}
 	other, cause, ok := req.match.Other()

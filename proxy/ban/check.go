@@ -32,6 +32,7 @@ type Check struct {
 	allowlisted     bool           // an allowlist has the address
 	identityAllowed bool           // an allowlist has the identity
 	mayBeExempt     bool           // the banned request may have a credential that is on an allowlist
+	pathTooLong     bool           // see NotePathTooLong
 	blocked         detector.Guess // see NoteBlocked
 	heldBack        *bans.Entry    // an automatic ban of the address, which spares the request so far; see spare.go
 	pending         *bans.Entry    // applies unless the credential turns out to be an allowed one

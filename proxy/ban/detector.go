@@ -121,6 +121,10 @@ func (r *Rules) ObserveMalformed(rec *telemetry.Record, trust *inbound.Trust) {
 	})
 }
 
+// NotePathTooLong makes the request's 414 count as malformed, because its path was expensive to read, and no rate limit
+// has seen it. A customer's query that only exceeds a route's limit does not count.
+func (c *Check) NotePathTooLong() { c.pathTooLong = true }
+
 // signals returns the signals of a finished request about its sender, and its [detector.Observation.Guess]. A request
 // that a ban rejected has no new signals. The head of a tunnel is detached by now.
 func (c *Check) signals(authorizer Authorizer) (detector.Signal, detector.Guess) {
@@ -130,6 +134,10 @@ func (c *Check) signals(authorizer Authorizer) (detector.Signal, detector.Guess)
 		return 0, 0
 	case reject.QuotaExceeded.Word:
 		return detector.Limited, 0
+	case reject.TargetTooLong.Word:
+		if c.pathTooLong {
+			return detector.Malformed, 0
+		}
 	case reject.BadRequest.Word:
 		if c.caller.HadMalformedCredential() {
 			return detector.Refused, 0 // a client's mistake, which guesses nothing

@@ -23,6 +23,9 @@ func (c *Check) isLogin(path string) bool {
 	return c.rules.detector.IsLogin(c.head.HTTP.Method, path)
 }
 
+// HoldsBackRejection reports whether StopSparing would reject the request.
+func (c *Check) HoldsBackRejection() bool { return rejects(c.heldBack) && !c.mayBeExempt }
+
 // StopSparing applies the automatic ban that is held back, if there is one, as BeforeAuth applies any other ban.
 func (c *Check) StopSparing() *reject.Rejection {
 	ban := c.heldBack

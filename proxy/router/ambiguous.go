@@ -37,6 +37,9 @@ const maxReadings = 3 * 4 * 2
 // before a rate limit applies.
 const maxReadingBytes = 128 << 10
 
+// maxBannedReadingBytes is that bound at a banned address, from which any made-up credential gets a request this far.
+const maxBannedReadingBytes = 8 << 10
+
 // pathReadings returns the path of s, followed by the other paths that services may read for it, in the memory of buf.
 // Some services decode slashes before they split the path, as WSGI and ASGI require. Some drop control characters.
 // Servlet containers drop path parameters (RFC 3986 §3.3).
@@ -46,7 +49,10 @@ const maxReadingBytes = 128 << 10
 func (r *Router) pathReadings(s *search, buf []string) (paths []string, onlyParameters, valid bool) {
 	paths = append(buf, s.path)
 	valid = true
-	size := 0
+	room := maxReadingBytes
+	if s.m.Banned {
+		room = maxBannedReadingBytes
+	}
 	add := func(reading string) {
 		if !valid {
 			return
@@ -56,28 +62,31 @@ func (r *Router) pathReadings(s *search, buf []string) (paths []string, onlyPara
 		case err != nil && !errors.Is(err, ErrEncodedSlash):
 			valid = false
 		case slices.Contains(paths, path):
-		case size+len(path) > maxReadingBytes:
+		case len(path) > room:
 			valid, s.m.tooLong = false, true
 		default:
 			paths = append(paths, path)
-			size += len(path)
+			room -= len(path)
 		}
 	}
 	if !s.m.AsWritten {
 		if decoded := strings.ReplaceAll(s.path, "%2F", "/"); decoded != s.path {
 			add(decoded)
 		}
-		if strings.Contains(s.path, "%5C") {
+		if valid && strings.Contains(s.path, "%5C") {
 			add(slashes.Replace(s.path))
 		}
 	}
 	for _, path := range paths {
+		if !valid {
+			break
+		}
 		for _, fewer := range WithFewerControls(path) {
 			add(fewer)
 		}
 	}
 	onlyParameters = len(paths) == 1
-	if hasParameters(s.path) && !r.hasParameterPattern(s.m) {
+	if valid && hasParameters(s.path) && !r.hasParameterPattern(s.m) {
 		for _, path := range paths {
 			add(withoutParameters(path))
 		}

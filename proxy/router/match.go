@@ -12,6 +12,8 @@ import (
 type Match struct {
 	// AsWritten makes an encoded slash or backslash match as a part of its segment, however services read it.
 	AsWritten bool
+	// Banned says that the request comes from a banned address. Its path [Match.IsTooLong] much sooner.
+	Banned bool
 	// Scope names the listener of a Gateway whose routes are searched; "": the routes without a scope.
 	Scope string
 	// Query is the query of the request, for routes in a scope.
@@ -117,7 +119,9 @@ func (m *Match) Allow() string {
 }
 
 // Fresh returns an empty Match for another search in the same scope.
-func (m *Match) Fresh() Match { return Match{AsWritten: m.AsWritten, Scope: m.Scope, Query: m.Query} }
+func (m *Match) Fresh() Match {
+	return Match{AsWritten: m.AsWritten, Banned: m.Banned, Scope: m.Scope, Query: m.Query}
+}
 
 // spareMatch is Fresh without allocations. The result is valid until the next call.
 func (m *Match) spareMatch() *Match {
