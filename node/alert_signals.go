@@ -2,6 +2,7 @@ package node
 
 import (
 	"maps"
+	"strconv"
 	"sync"
 	"time"
 
@@ -69,6 +70,9 @@ func (a *alerts) localSignals(now time.Time, add func(kind string, value float64
 			banned++
 		}
 	}
+	for _, t := range app.detector.Unbanned(now) {
+		add(alert.CredentialSuspected, 1, alert.SuspectedLabels(unambiguous(t)))
+	}
 	add(alert.Bans, float64(banned), nil)
 	add(alert.Attacks, a.counters.increase("attacks", float64(app.events.Attacks()), now), nil)
 	app.logs.collect(func(name string, n float64, labels ...string) {
@@ -77,6 +81,16 @@ func (a *alerts) localSignals(now time.Time, add func(kind string, value float64
 			add(alert.LogsDropped, dropped, map[string]string{"node": node["node"], "log": labels[0]})
 		}
 	})
+}
+
+// unambiguous returns the text of a target. It is quoted, and so rejected by commands, if they would take it for another
+// target: somebody may choose the subject "ann and tenant=acme".
+func unambiguous(t bans.Target) string {
+	parsed, err := bans.ParseTarget(t.String())
+	if err != nil || parsed != t {
+		return strconv.Quote(t.String())
+	}
+	return t.String()
 }
 
 // hasOwnAlert has the components for whose problems there is another default rule than degraded.

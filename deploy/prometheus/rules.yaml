@@ -307,6 +307,14 @@ groups:
           summary: "the detector banned the credential {{ $labels.about }}: it is rejected on all routes"
           command: 'sluice ban list --source detector'
           runbook_url: 'docs/alerts.md#credential_banned'
+      - alert: SluiceCredentialSuspected
+        expr: |
+          max by (about) (sluice_alert_signal{kind="credential_suspected"}) > 0
+        labels: {severity: ticket, rule: credential_banned}
+        annotations:
+          summary: "the credential {{ $labels.about }} has many firewall findings, and the detector has not banned it: ban it if they are attacks"
+          command: 'sluice ban create ''{{ reReplaceAll "''" "''\\''''" $labels.about }}'' --for 1d --reason attacks'
+          runbook_url: 'docs/alerts.md#credential_banned'
       - alert: SluiceBypassStaysOn
         expr: |
           max by (about) (sluice_alert_signal{kind="bypass"}) > 3600

@@ -66,6 +66,7 @@ tests:
       - {series: 'sluice_tenant_route_requests_total{tenant="p",route="r",class="2xx"}', values: '0+50x160'}
       - {series: 'sluice_alert_signal{kind="credential_banned",about="key=k1",instance="1"}', values: '1x40 _x10 stale'}
       - {series: 'sluice_alert_signal{kind="credential_banned",about="key=k1",instance="2"}', values: '1x40 _x10 stale'}
+      - {series: 'sluice_alert_signal{kind="credential_suspected",about="subject=o''neil",instance="2"}', values: '1x40 _x10 stale'}
       - {series: 'sluice_alert_signal{kind="memory",instance="1"}', values: '.95x40 .5x120'}
       - {series: 'sluice_alert_signal{kind="certificate",about="n"}', values: '595800x150 9000000x10'}
       - {series: 'sluice_certificate_not_after_seconds{name="renewed in time"}', values: '576000x160'}
@@ -92,6 +93,10 @@ tests:
         alertname: SluiceCredentialBanned
         exp_alerts: [{exp_labels: {severity: ticket, rule: credential_banned, about: key=k1}, exp_annotations: {summary: "the detector banned the credential key=k1: it is rejected on all routes", command: "sluice ban list --source detector", runbook_url: "docs/alerts.md#credential_banned"}}]
       - {eval_time: 40m, alertname: SluiceCredentialBanned, exp_alerts: []}
+      - eval_time: 5m
+        alertname: SluiceCredentialSuspected
+        exp_alerts: [{exp_labels: {severity: ticket, rule: credential_banned, about: "subject=o'neil"}, exp_annotations: {summary: "the credential subject=o'neil has many firewall findings, and the detector has not banned it: ban it if they are attacks", command: "sluice ban create 'subject=o'\\''neil' --for 1d --reason attacks", runbook_url: "docs/alerts.md#credential_banned"}}]
+      - {eval_time: 40m, alertname: SluiceCredentialSuspected, exp_alerts: []}
       - eval_time: 15m
         alertname: SluiceMemoryFilling
         exp_alerts: [{exp_labels: {severity: page, rule: memory, instance: "1"}, exp_annotations: {summary: "node 1 uses 95% of its memory", command: "sluice status", runbook_url: "docs/alerts.md#memory"}}]

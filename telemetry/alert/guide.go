@@ -55,6 +55,8 @@ var guides = map[string]guide{
 	Certificate:      {page: "cluster", command: "sluice check"},
 	OpenFiles:        {page: "cluster", command: "sluice top --window 5m"},
 	Disk:             {page: "cluster"},
+
+	CredentialSuspected: {page: "security?kind=attack", command: "sluice logs security --since 1h"},
 }
 
 // pageLead is how much earlier than the alert the page begins, because the fault began before the rule's
@@ -97,10 +99,13 @@ func (a *Alert) Runbook() string {
 	if quantiles[a.Kind] > 0 {
 		return manual + "p50-p90-p95-p99"
 	}
+	if a.Kind == CredentialSuspected {
+		return manual + CredentialBanned
+	}
 	return manual + a.Kind
 }
 
-// Command returns the command that helps to find the cause, or "".
+// Command returns the command that helps to find the cause or to end it, or "".
 func (a *Alert) Command() string {
 	logs := "sluice logs --since 15m"
 	for _, label := range filterLabels {
@@ -114,6 +119,8 @@ func (a *Alert) Command() string {
 	switch g := guides[a.Kind]; {
 	case a.isAboutLatency():
 		return fmt.Sprintf("%s --slower-than %dms", logs, a.slowMS())
+	case a.Kind == CredentialSuspected && a.namesWholeTarget():
+		return "sluice ban create " + shellQuoted(a.Labels["target"]) + " --for 1d --reason attacks"
 	case a.Kind == Disk:
 		return "df -h " + argument(a.Labels["path"])
 	case g.status == "429" && a.filter("tenant") != "":

@@ -115,6 +115,8 @@ var prometheusRules = []prometheusRule{
 	{"bans", "SluiceManyBans", signalOf("max", "bans"), "the detector banned {{ $value }} addresses within ten minutes", "", true},
 	{"credential_banned", "SluiceCredentialBanned", signalOf("max by (about)", "credential_banned"),
 		"the detector banned the credential {{ $labels.about }}: it is rejected on all routes", "", false},
+	{"credential_banned", "SluiceCredentialSuspected", signalOf("max by (about)", CredentialSuspected),
+		"the credential {{ $labels.about }} has many firewall findings, and the detector has not banned it: ban it if they are attacks", "target", false},
 	{"bypass", "SluiceBypassStaysOn", signalOf("max by (about)", "bypass"),
 		"rate limits have been bypassed for {{ $value | humanizeDuration }} ({{ $labels.about }})", "", false},
 	{"memory", "SluiceMemoryFilling", signalOf("max by (instance)", "memory"), "node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory", "", true},
@@ -152,7 +154,11 @@ func (p *prometheusRule) text(t *testing.T) string {
 	for _, label := range strings.Fields(p.labels) {
 		a.Labels[label] = "LABEL-" + label // a placeholder without characters that would end the surrounding quotes
 	}
-	command := a.Command()
+	if strings.Contains(p.expr, CredentialSuspected) {
+		a.Kind = CredentialSuspected
+	}
+	// A quote in a target is escaped, because without it the command would ban somebody else.
+	command := strings.ReplaceAll(a.Command(), "LABEL-target", `'{{ reReplaceAll "'" "'\\''" $labels.about }}'`)
 	for label := range a.Labels {
 		command = strings.ReplaceAll(command, "LABEL-"+label, `'{{ reReplaceAll "'" "" $labels.`+label+` }}'`)
 	}

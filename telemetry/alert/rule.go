@@ -110,7 +110,7 @@ type Signal struct {
 // knownToAll has the kinds whose values are the same on all nodes.
 var knownToAll = map[string]bool{
 	NodeLost: true, Bans: true, CredentialBanned: true, Bypass: true, ACME: true, Budget: true, DomainGivenUp: true,
-	Billing: true, BillingID: true,
+	Billing: true, BillingID: true, CredentialSuspected: true,
 }
 
 // MergeSignals merges the signals of several nodes. Values are added, with two exceptions: for a certificate,
@@ -159,7 +159,7 @@ type Sample struct {
 func (r *Rule) samples(l *Measurements, baselineRate float64) (samples []Sample) {
 	if !r.onRequests() {
 		for _, s := range l.Signals {
-			if s.Kind == r.Kind {
+			if s.Kind == r.kindFor(s.Labels) {
 				samples = append(samples, Sample{Labels: clipped(s.Labels), Value: s.Value})
 			}
 		}
@@ -235,12 +235,16 @@ const maxLabel = 100
 
 // clipped returns the labels cut to maxLabel, between characters.
 func clipped(labels map[string]string) map[string]string {
+	limit := maxLabel
+	if isSuspicion(labels) {
+		limit = maxSuspectedTarget
+	}
 	out := maps.Clone(labels)
 	for name, value := range out {
 		size := 0
 		for i, c := range value {
 			size += jsonSize(c)
-			if size > maxLabel {
+			if size > limit {
 				out[name] = value[:i]
 				break
 			}

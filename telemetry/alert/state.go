@@ -64,7 +64,7 @@ func (r *Rule) next(was *Alert, labels map[string]string, s *Sample, now time.Ti
 		next = *was
 	}
 	next.Rule = r.Name
-	next.Kind = r.Kind
+	next.Kind = r.kindFor(labels)
 	next.Severity = r.Severity
 	next.Share = r.Share
 	beyond := s != nil && r.Fire.Matches(s.Value)

@@ -103,6 +103,9 @@ func (a *Alert) aboutCallers() string {
 		return fmt.Sprintf("the detector banned %.0f addresses within ten minutes", a.Value)
 	case CredentialBanned:
 		return "the detector banned the credential " + a.Labels["target"] + ": it is rejected on all routes"
+	case CredentialSuspected:
+		return "the credential " + a.Labels["target"] + " has many firewall findings, and the detector has not banned it: " +
+			"ban it if they are attacks"
 	case Bypass:
 		which := strings.TrimPrefix(a.Labels["bypass"], "of ")
 		return "rate limits have been bypassed for " + duration(a.Value) + " (bypass " + which + ")"

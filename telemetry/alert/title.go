@@ -35,6 +35,8 @@ var titles = map[string]string{
 	ACME:             "Certificate order failed",
 	OpenFiles:        "Too many open files",
 	Disk:             "Low on disk space",
+
+	CredentialSuspected: "Credential may be attacking",
 }
 
 // Title says in a few words what is wrong. The labels say where, and [Alert.Summary] has the details.

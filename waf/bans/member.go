@@ -91,6 +91,9 @@ func (s *Set) member(tenant, subject string, nowNS int64) *Entry {
 
 func (s *Set) hasMembers() bool { return s != nil && s.members.bySubject.Len() > 0 }
 
+// SubjectOfKey returns the target for the subject of the API key with an id.
+func SubjectOfKey(id string) Target { return Target{Subject, "key:" + id} }
+
 // Meant returns the targets that an operator means by t on a list. These are t itself, and those under which the
 // detector bans the same caller: a subject within tenants, and an API key by its subject.
 func (r *Registry) Meant(l List, t Target) []Target {
@@ -99,7 +102,7 @@ func (r *Registry) Meant(l List, t Target) []Target {
 	switch {
 	case s == nil, l != Detected && l != RecentlyBanned:
 	case t.Kind == Key:
-		if e := s.find(Target{Subject, "key:" + t.Value}); e != nil {
+		if e := s.find(SubjectOfKey(t.Value)); e != nil {
 			meant = append(meant, e.Target)
 		}
 	case t.Kind == Subject:

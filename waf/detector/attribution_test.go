@@ -74,7 +74,7 @@ func TestNobodyIsBannedForAServiceThatFailsForMost(t *testing.T) {
 	for name, signals := range map[string]Signal{"404": Refused, "401": AuthFailure | Refused, "429": Limited, "a false alarm of the firewall": Attack} {
 		for _, keys := range []bool{true, false} {
 			for _, before := range []time.Duration{0, time.Minute} { // a new process has not given a good response
-				r := newRig(t, "mode: enforce, throttled: {count: 100}")
+				r := newRig(t, "mode: enforce, attacks: {action: block}, throttled: {count: 100}")
 				r.forAWhile(before, func(i int) { r.customers(i, 0, keys) })
 				r.forAWhile(2*time.Minute, func(i int) { r.customers(i, signals, keys) })
 				r.nobodyIsBanned(fmt.Sprintf("%s, keys %v, after %v", name, keys, before), "the fault is not theirs")

@@ -89,6 +89,7 @@ type Detector struct {
 	tenants    byName[tenant]
 	blame      attribution
 	offenders  offenders
+	unbanned   unbanned
 
 	mu      sync.Mutex
 	tracked map[uint64]*tracked     // guarded by mu; by hash

@@ -202,7 +202,7 @@ func TestScansAreDifferentPaths(t *testing.T) {
 }
 
 func TestAttacksAndLimitsCountByWhomTheyAreOf(t *testing.T) {
-	r := newRig(t, "mode: enforce, throttled: {count: 5}")
+	r := newRig(t, "mode: enforce, attacks: {action: block}, throttled: {count: 5}")
 	key := func(o *Observation) { o.Key, o.Tenant = "k1", "acme" }
 	for range 10 {
 		r.see(Attack, "2001:db8:0:1::7", key)

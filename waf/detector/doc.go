@@ -10,7 +10,7 @@
 //	scanning             different paths refused or missing (401, 403, 404, 405), by one address or subject
 //	attacks              requests in which the firewall found something, by one address, subject or key
 //	throttled            requests refused by a limit (429), by one address, subject or key
-//	malformed            requests that are not HTTP, or that the gateway refused with 400, by one address or subject
+//	malformed            requests that are not HTTP, get 400, or get 414 for their readings, by one address or subject
 //	surge                requests of one address, subject, key or tenant, compared with its usual traffic
 //	anomaly              failures of one tenant, compared with its usual ones
 //
@@ -40,8 +40,10 @@
 //  12. A [Guess] that a client repeats counts once for brute_force or attacks on each node, until the client has not
 //     sent it for the rule's window. If a service has rejected it, it counts again in each half minute, and at every
 //     tenth repeat. The other rules see every request.
+//  13. Unless the configuration writes an action for attacks, that rule bans no subject and no key, nor their address. A
+//     chat sends its history with each turn, so any user of a customer could cause such a ban. See [Detector.Unbanned].
 //
-// Clients that rules 8 to 10 spare are reported, too, with the reason why they are not banned. A caller that had good
+// Clients that rules 8 to 10 and 13 spare are reported, too, with the reason why they are not banned. A caller with good
 // responses until a moment ago is judged after five seconds, when it is known whether other callers fail, too.
 //
 // # Concurrency

@@ -136,7 +136,7 @@ func TestTheMemoryOfGuessesIsBoundedAndEnds(t *testing.T) {
 // Invariant 11.
 func TestAVerifiedCallersAddressIsNotCountedToo(t *testing.T) {
 	for rule, signals := range map[Rule]Signal{Attacks: Attack, Throttled: Limited, Scanning: Refused, Surge: 0} {
-		r := newRig(t, "mode: enforce, throttled: {count: 5}, surge: {floor: 1/s, factor: 2, action: block}")
+		r := newRig(t, "mode: enforce, attacks: {action: block}, throttled: {count: 5}, surge: {floor: 1/s, factor: 2, action: block}")
 		for i := range 300 {
 			r.see(signals, "203.0.113.7", path(fmt.Sprint("/", i)), func(o *Observation) { o.Subject = "ann" })
 			if i%60 == 0 {

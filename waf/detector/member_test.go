@@ -34,7 +34,7 @@ func TestASubjectIsBannedNoLaterThanItsAddress(t *testing.T) {
 }
 
 func TestNodesAddUpASubjectWithinEachTenant(t *testing.T) {
-	nodes := newCluster(t, 3, "mode: enforce")
+	nodes := newCluster(t, 3, "mode: enforce, attacks: {action: block}")
 	attack := func(tenant string, count int) {
 		for i := range count {
 			for _, r := range nodes {
@@ -58,7 +58,7 @@ func TestNodesAddUpASubjectWithinEachTenant(t *testing.T) {
 }
 
 func TestAMemberIsJudgedWithoutAFurtherFault(t *testing.T) {
-	r := newRig(t, "mode: enforce")
+	r := newRig(t, "mode: enforce, attacks: {action: block}")
 	for range 50 {
 		r.see(Attack, "", member("acme", "eve"))
 	}

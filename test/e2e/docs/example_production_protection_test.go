@@ -135,15 +135,15 @@ func (p *acceptance) startSlowClients() (check func()) {
 	}
 }
 
-// provokeAlert attacks with a customer's API key until that is banned, for which a default rule alerts. Anybody with
-// an account can do that, so the alert must not page.
+// provokeAlert attacks with a customer's API key until the detector suspects it. The key works until the operator runs the
+// alert's command. Anybody with an account can cause that alert, so it must not page.
 func (p *acceptance) provokeAlert() (check func()) {
 	const thief = "127.0.0.12"
 	_, key := p.createKey("robbed", thief)
 	attacker, customer := p.Direct(thief)[0], p.Direct(productionClient)[0]
 	others := []testkit.Option{p.As("bystander-1"), p.As("bystander-2")}
 	attacks := 0
-	testkit.Await(p.t, "the key is banned", func() bool {
+	testkit.Await(p.t, "the key is suspected", func() bool {
 		for _, who := range others {
 			customer.Get("/items", who).Want(http.StatusOK)
 		}
@@ -151,21 +151,24 @@ func (p *acceptance) provokeAlert() (check func()) {
 			attacks++
 			attacker.Get(fmt.Sprint(sqlInjection, "&limit=", attacks), key).Want(http.StatusForbidden)
 		}
-		return strings.Contains(p.Command(p.Nodes[0], "ban", "list"), "key=")
+		return strings.Contains(p.Command(p.Nodes[0], "logs", "security", "--grep", "content can look", "-o", "json"), "key=")
 	})
 	return func() {
-		p.awaitStatus("127.0.0.13", http.StatusForbidden, "/items", key)
 		ticket := regexp.MustCompile(`"rule":\s*"credential_banned",\s*"severity":\s*"ticket"`)
+		command := regexp.MustCompile(`"command":\s*"sluice (ban create key=[^"]+)"`)
 		var pages string
 		testkit.Eventually(p.t, testkit.Timeout, func() error {
 			for len(p.Pages) > 0 {
 				pages += <-p.Pages
 			}
-			if !ticket.MatchString(pages) {
+			if !ticket.MatchString(pages) || !command.MatchString(pages) {
 				return fmt.Errorf("the receiver of alerts has only %s", pages)
 			}
 			return nil
 		})
+		p.awaitStatus(thief, http.StatusOK, "/items", key)
+		p.Command(p.Nodes[0], strings.Fields(command.FindStringSubmatch(pages)[1])...)
+		p.awaitStatus("127.0.0.13", http.StatusForbidden, "/items", key)
 	}
 }
 

@@ -47,7 +47,7 @@ waf:
   detector:
     mode: enforce
     credential_stuffing: {action: observe} # it would ban before the twentieth guess
-    attacks: {count: 4}
+    attacks: {count: 4, action: block}
   bans: [{{.Bans}}]
 logs: {access: {file: "off"}}
 `

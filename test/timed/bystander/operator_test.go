@@ -113,7 +113,7 @@ func lowerMode(a *actor) {
 }
 
 // saveFalsePositives is the customer for whom the mode was lowered, and who is now a bystander. It sends more than the
-// fifty findings for which the detector bans a customer.
+// fifty findings for which the detector suspects a customer.
 func saveFalsePositives(a *actor) {
 	b := a.newBystander("relieved", true)
 	client, who := a.Public(a.address(customers), nil), a.premium("relieved")

@@ -6688,7 +6688,7 @@ export interface components {
             began?: string;
             /** @description The rule of another alert that explains this one. Receivers are notified only of that one. */
             cause?: string;
-            /** @description A sluice command that helps to find the cause. */
+            /** @description A sluice command that helps to find the cause. For the kind credential_suspected, it bans the caller. */
             command?: string;
             /** @description Condition of the rule; absent when the rule no longer exists. */
             condition?: string;

@@ -86,7 +86,7 @@ function Places({ alert }: { alert: Alert }) {
   if (labels.tenant) links.push(["View tenant", href("/tenants", labels.tenant, query)]);
   if (requests) links.push(["View requests", href("/requests", undefined, requests)]);
   if (labels.service) links.push(["View service", href("/routes", undefined, { ...query, service: labels.service })]);
-  if (["attacks", "bans", "credential_banned", "auth_failures", "auth_rise"].includes(kind)) links.push(["View attack", href("/security", undefined, query)]);
+  if (["attacks", "bans", "credential_banned", "credential_suspected", "auth_failures", "auth_rise"].includes(kind)) links.push(["View attack", href("/security", undefined, query)]);
   if (labels.node || /^(redis|store|certificate|disk|memory|node|config|open_files|limits_alone|degraded)/.test(kind)) links.push(["View cluster", href("/cluster")]);
   return <>{links.map(([text, to]) => <a key={to} class="alerts-place" href={to}>{text}</a>)}</>;
 }

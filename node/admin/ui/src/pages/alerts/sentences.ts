@@ -26,7 +26,8 @@ const measures: Record<string, readonly [subject: string, unit?: string]> = {
 
 /** Kinds that count something: the words for "> 0", and what is counted. */
 const counts: Record<string, readonly [any: string, counted: string]> = {
-  credential_banned: ["the detector has banned a subject or an API key", "bans of a subject or an API key"],
+  credential_banned: ["the detector has banned or suspects a subject or an API key", "bans of a subject or an API key"],
+  credential_suspected: ["the detector suspects a subject or an API key", "reports of a suspected subject or API key"],
   upstream_down: ["an upstream is down", "nodes that find an upstream down"],
   node_lost: ["a node is lost", "reports of a lost node"],
   redis_down: ["a node cannot reach Redis", "nodes that cannot reach Redis"],
