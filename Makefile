@@ -130,8 +130,10 @@ modules: $(MODULES)
 	npm ci --prefix $* --ignore-scripts --no-audit --no-fund && touch $@
 bin/gotestsum: test/tools/go.mod
 	$(GO) build -C test/tools -o $(CURDIR)/$@ gotest.tools/gotestsum && touch $@
+# k6 is under the AGPL, so the project does not install it.
 bin/k6:
-	GOBIN=$(CURDIR)/bin $(GO) install go.k6.io/k6@v1.8.1
+	@k6=$$(type -P k6) || { echo 'k6 is not on the PATH. Its makers offer it at https://k6.io.' >&2; exit 1; }; \
+	  [[ $$k6 == /* ]] || k6=$$PWD/$$k6; mkdir -p bin; [[ $$k6 -ef $@ ]] || ln -sfv "$$k6" $@
 
 ## Check and generate
 .PHONY: lint lint-go lint-helpers lint-ui lint-scripts lint-macos formatted fmt tidy vuln generate ui chart site site-preview screenshots
@@ -183,7 +185,7 @@ site-preview: site ## Build the site, and serve it at http://127.0.0.1:4173.
 .PHONY: compare loadtest limits storm overhead logs-size bench bench-waf pgo
 compare: build ## An ordinary day and saturation, beside HAProxy, nginx, Traefik and Caddy (about 16 minutes).
 	$(GO) run ./loadtest/compare --sluice bin/sluice
-loadtest: build bin/k6 ## Run k6 against the demo: added latency, exact quotas of every tier.
+loadtest: bin/k6 build ## Run your k6 against the demo: added latency, exact quotas of every tier.
 	loadtest/run.sh
 limits: ## How exactly sluice and others keep limits, with and without faults (about 6 minutes).
 	$(GO) run ./loadtest/limits

@@ -41,7 +41,7 @@ logs: {access: {file: "{{.Dir}}/access.log"}}
 
 func needK6(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(testkit.Root(t), "bin/k6")); err != nil {
-		t.Fatal("This test needs k6: run make bin/k6.")
+		t.Fatal("This test needs k6: put your own on the PATH, and run make bin/k6.")
 	}
 }
 

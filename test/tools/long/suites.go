@@ -179,10 +179,6 @@ var suites = []suite{{
 	about: "Gitea, MLflow and Prefect work behind the file of sluice init, and behind the production example.",
 	steps: []step{{dir: "test/external/apps"}},
 }, {
-	name: "k6", needs: []string{prebuilt, "bin/k6"},
-	about: "The k6 scripts tell good gateways from bad ones.",
-	steps: []step{{dir: "test/external/k6"}},
-}, {
 	name: "systemd", needs: []string{prebuilt, olderReleases},
 	about: "Stops, upgrades and crashes under the real systemd. It needs root and cgroup v2.",
 	steps: []step{{dir: "test/external/systemd"}},
@@ -197,6 +193,10 @@ var suites = []suite{{
 	name: "conformance-drills", byName: true, needs: []string{"tested", "env-kubernetes"},
 	about: "In such a cluster: the chart's rights and policies, a pod that stops, and faults under load.",
 	steps: []step{{dir: "test/external/conformance", run: "Chart|Drain|Drill"}},
+}, {
+	name: "k6", byName: true, needs: []string{"bin/k6", prebuilt},
+	about: "The k6 scripts tell good gateways from bad ones. It needs your own k6 on the PATH.",
+	steps: []step{{dir: "test/external/k6"}},
 }, {
 	name: "triples", byName: true, minutes: 600,
 	about: "Every sequence of three operations in the simulation. It ends when all are played.",

@@ -47,11 +47,12 @@ func (f function) calls() (calls []string) {
 func TestSomeSuiteRunsWhatTestAllLeavesOut(t *testing.T) {
 	byFolder := regexp.MustCompile(`^test/(timed|drills|external)\b`)
 	only := regexp.MustCompile(`^long\.Only\(t, "(.*)"\)`)
+	mayRunByName := []string{"test/external/conformance", "test/external/k6"}
 	for _, test := range tests() {
 		calls := test.calls()
 		var names []string
 		for _, s := range suites {
-			if s.selects(test) && (!s.byName || test.dir == "test/external/conformance") {
+			if s.selects(test) && (!s.byName || slices.Contains(mayRunByName, test.dir)) {
 				names = append(names, s.name)
 			}
 		}
@@ -64,6 +65,22 @@ func TestSomeSuiteRunsWhatTestAllLeavesOut(t *testing.T) {
 			if m := only.FindStringSubmatch(call); m != nil && !slices.Contains(names, m[1]) {
 				t.Errorf("%s in %s says that the suite %s runs it, but those that do are %v", test.Name, test.dir, m[1], names)
 			}
+		}
+	}
+}
+
+// k6 is under the AGPL, so users bring their own.
+func TestNothingInstallsK6(t *testing.T) {
+	for _, s := range nightlySuites() {
+		if slices.Contains(s.needs, "bin/k6") {
+			t.Errorf("the nightly suite %s needs k6", s.name)
+		}
+	}
+	installs := regexp.MustCompile(`(?m)(go|dl)\.k6\.io|grafana/[\w-]*k6|\binstall .*\bk6\b|^ *- k6\b`)
+	files := source.Files(t, root, "Makefile", ".ci/*", "*.sh", "*.yaml", "*.yml", "*go.mod", "*Dockerfile", "*.md")
+	for _, file := range files {
+		if found := installs.Find(must.Get(os.ReadFile(path.Join(root, file)))); found != nil {
+			t.Errorf("%s installs k6: %s", file, found)
 		}
 	}
 }
