@@ -31,6 +31,8 @@ var releasedPaths = []string{
 	"docs/reference/errors.md", "docs/reference/security.md",
 	// In 0.7.0.
 	"docs/guides/limits.md", "docs/guides/logs.md",
+	// In 0.9.0.
+	"docs/reference/alerts.md",
 }
 
 // releasedRunbooks are the anchors in docs/alerts.md to which the alerts of released versions link.
