@@ -9,6 +9,7 @@ services:
     upstreams: ["http://127.0.0.1:8000"]
     # health: {path: /health}      # skip upstreams that fail this check
     # capacity: {per_tenant: 30, wait: 1m}          # requests of each tenant at once; more wait behind its own
+    #                                               # not for uploads, long polls or handlers that call is_disconnected()
     # openapi: {url: auto, undocumented: pass}      # usage by endpoint, from FastAPI's /openapi.json
 
 routes:

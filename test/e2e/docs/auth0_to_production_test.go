@@ -113,10 +113,11 @@ func productionStepsBeforeInstall(t *testing.T) string {
 // exampleEditedByGuide returns the example's sluice.yaml after the guide's numbered steps.
 func exampleEditedByGuide(t *testing.T, guide string) string {
 	t.Helper()
-	expect.Parts(t, guide, "Remove the service `dedicated`", "Replace the sections `x-route`, `routes` and `tests`")
-	dedicated := regexp.MustCompile(`(?m)^  dedicated:.*\n(    .*\n)*`)
+	expect.Parts(t, guide, "Remove the service `dedicated`", "Remove `unqueued` too",
+		"Replace the sections `x-route`, `routes` and `tests`")
+	removed := regexp.MustCompile(`(?m)^  (dedicated|unqueued):.*\n(    .*\n)*`)
 	replaced := regexp.MustCompile(`(?m)^(x-route|routes|tests):.*\n( .*\n)*`)
-	file := dedicated.ReplaceAllString(repositoryFile(t, "examples/production/sluice.yaml"), "")
+	file := removed.ReplaceAllString(repositoryFile(t, "examples/production/sluice.yaml"), "")
 	return replaced.ReplaceAllString(file, "") + fencedText(guide, "yaml")
 }
 

@@ -18,7 +18,8 @@
 //
 //   - Clients have addresses in 127.0.0.0/8. The country database and the public denylist are made for these.
 //   - sluice.yaml has a further service with HTTP/2, and routes to it below /bulk. Another has /account and /login.
-//   - FastAPI has further handlers below /items/reports, which last until the test ends them, and a public file.
+//   - FastAPI has further handlers at /poll and below /items/reports, which last until the test ends them, and a
+//     public file.
 //   - The disturbances country-filter and bad-file change sluice.yaml, and put the shipped file back.
 //   - The disturbance looping-user adds a tier with a limit for each user.
 //   - After upgrades, the operator ends the streams of the old processes, and does not wait for drain_timeout.

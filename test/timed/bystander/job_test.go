@@ -99,6 +99,15 @@ func (j *job) awaitArrival() {
 	})
 }
 
+func (j *job) awaitAtService(requests int) {
+	j.actor.await(func() error {
+		if arrived := j.arrived(); arrived != requests {
+			return fmt.Errorf("the service has %d requests, want %d", arrived, requests)
+		}
+		return nil
+	})
+}
+
 // wantNoOtherTenantDelayed checks that another tenant's call gets a thread before the job ends.
 func (j *job) wantNoOtherTenantDelayed() {
 	j.awaitArrival()

@@ -30,6 +30,7 @@ func runSlowJobs(a *actor) {
 func runSlowClients(a *actor) {
 	a.runJob("polls", repeated(30, "/items/reports/poll"))
 	a.runJob("polls-of-many-tenants", pollAsManyTenants)
+	a.runJob("closed-polls", closePolls)
 	a.runJob("chats", repeated(45, "/items/reports/chat"))
 	a.runJob("readers", readSlowly)
 	a.runJob("uploads", uploadSlowly)
@@ -113,6 +114,18 @@ func pollAsManyTenants(j *job) {
 	j.wantNobodyDelayed()
 }
 
+// closePolls leaves long polls. A handler that does not notice that would take the next message, and lose it.
+func closePolls(j *job) {
+	ctx, leave := context.WithCancel(j.actor.t.Context())
+	defer leave()
+	for range j.nodes {
+		j.start(func(c *testkit.Client) { _, _ = c.Try(http.MethodGet, "/poll", j.owner, j.mark, until(ctx)) })
+	}
+	j.awaitAtService(j.pending)
+	leave()
+	j.awaitAtService(0)
+}
+
 // readSlowly lets two anonymous visitors begin downloads, which stop at the end of a small HTTP/2 window.
 func readSlowly(j *job) {
 	a := j.actor
@@ -153,5 +166,6 @@ func uploadSlowly(j *job) {
 		body := production.Streamed(io.MultiReader(bytes.NewReader(beforePause), pause), -1)
 		j.start(func(c *testkit.Client) { j.actor.wantServed(c.Try(http.MethodPost, "/upload", j.owner, body, j.mark)) })
 	}
+	j.awaitAtService(j.pending) // in a queue, an upload would get 503 before the earlier ones end
 	j.wantNobodyDelayed()
 }

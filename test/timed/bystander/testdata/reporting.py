@@ -8,7 +8,7 @@ import threading
 from collections import defaultdict
 
 from app.main import app as example
-from fastapi import Header
+from fastapi import Header, Request
 from fastapi.responses import Response, StreamingResponse
 
 
@@ -51,6 +51,16 @@ async def export(x_job: str = Header()):
 @example.get("/items/reports/poll")
 async def poll(x_job: str = Header()):
     await jobs[x_job].ended_async.wait()
+
+
+@example.get("/poll")
+async def poll_until_disconnected(request: Request, x_job: str = Header()):
+    job = jobs[x_job]
+    while not job.ended.is_set():
+        if await request.is_disconnected():
+            job.arrived -= 1
+            return
+        await asyncio.sleep(0.05)
 
 
 @example.get("/items/reports/chat")
