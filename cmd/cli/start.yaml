@@ -14,7 +14,7 @@ services:
 
 routes:
   - {path: /*, service: app, auth: none}
-  - {path: /health, service: app, auth: none, cost: 0}     # uses no quota
+  - {path: /health, service: app, auth: none, cost: 0, max_body: 1B}     # uses no quota, so it takes no body
   # - {path: /api/*, service: app}     # callers need a token or a key, see auth
 
 limits:

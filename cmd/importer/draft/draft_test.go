@@ -547,9 +547,9 @@ func TestOpenAPI(t *testing.T) {
 	wants(t, made(t, d, err),
 		"Items: {upstreams: ['http://127.0.0.1:8000'], openapi: {url: auto, undocumented: pass}}",
 		"- {path: '/api/items/{item_id}', service: Items, auth: none}",
-		"- {path: /api/health, service: Items, auth: none, cost: 0}",
-		"- {path: /api/health/, service: Items, auth: none, cost: 0}",
-		"- {path: /readyz, service: Items, auth: none, cost: 0}",
+		"- {path: /api/health, service: Items, auth: none, max_body: 1B, cost: 0}",
+		"- {path: /api/health/, service: Items, auth: none, max_body: 1B, cost: 0}",
+		"- {path: /readyz, service: Items, auth: none, max_body: 1B, cost: 0}",
 		"- {path: /api/files/*, service: Items, auth: none}",
 		"- {path: /*, service: Items, auth: none}")
 

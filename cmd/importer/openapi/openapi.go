@@ -80,6 +80,7 @@ func Read(from string, text []byte, probed Probed) (d *draft.Draft, notes []stri
 			protected = append(protected, e)
 		case r.health:
 			e.Free = true
+			e.Value.MaxBody = 1 // or the firewall would inspect large bodies for anybody, without a limit
 			health = append(health, e)
 		default:
 			open = append(open, e)
@@ -88,7 +89,7 @@ func Read(from string, text []byte, probed Probed) (d *draft.Draft, notes []stri
 	rest := &draft.Route{Value: conf.Route{Path: strip + "/*", Service: name, Strip: strip, Auth: "none"}}
 	rest.Heading = "What the document does not have, such as WebSockets, /docs and redirects for a trailing slash."
 	if len(health) > 0 {
-		health[0].Heading = "Health checks use no quota."
+		health[0].Heading = "Health checks use no quota, so they take no body."
 		notes = append(notes, "Health checks use no quota: "+pathsOf(health)+".")
 	}
 	if len(open) > 0 {

@@ -16,10 +16,10 @@ import (
 	"sluice/test/internal/cli"
 )
 
-// initialConfig returns what init writes for a service, as a template with free ports.
-func initialConfig(t *testing.T, service string) string {
+// initialConfig returns what init writes, for a service or without one, as a template with free ports.
+func initialConfig(t *testing.T, service ...string) string {
 	t.Helper()
-	text, said, code := cli.Run(t, "init", "--config", "-", service)
+	text, said, code := cli.Run(t, append([]string{"init", "--config", "-"}, service...)...)
 	if code != 0 {
 		t.Fatalf("exit %d: %s", code, said)
 	}
@@ -60,6 +60,18 @@ func TestAfterInitEverythingWorksAsBefore(t *testing.T) {
 	g.Stop() // writes the last lines of the logs
 	if log, _ := os.ReadFile(filepath.Join(g.Dir, "data/security.log")); strings.Contains(string(log), "validation") {
 		t.Errorf("paths that the document lacks are reported: %s", log)
+	}
+}
+
+// No limit counts a health check, so its body would be free work for the firewall.
+func TestAfterInitAHealthCheckTakesNoBody(t *testing.T) {
+	t.Parallel()
+	service := testkit.StartFastAPI(t).URL
+	plain := strings.ReplaceAll(initialConfig(t), "http://127.0.0.1:8000", service)
+	for _, config := range []string{plain, initialConfig(t, service)} {
+		client := testkit.StartGateway(t, config, nil).Client(t)
+		client.Get("/health").Want(http.StatusOK)
+		client.Get("/health", testkit.JSON([]int{1})).Want(http.StatusRequestEntityTooLarge)
 	}
 }
 

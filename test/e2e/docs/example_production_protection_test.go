@@ -64,6 +64,8 @@ func (p *acceptance) checkSizes() {
 	item := newItem(strings.Repeat("bolt ", 1<<18))
 	client.Post("/items", who, item).Want(http.StatusRequestEntityTooLarge)
 	client.Post("/items", who, item, withoutLength).Want(http.StatusRequestEntityTooLarge)
+	client.Get("/health", newItem("bolt")).Want(http.StatusRequestEntityTooLarge)
+	client.Get("/health", newItem("bolt"), withoutLength).Want(http.StatusRequestEntityTooLarge)
 }
 
 // slowBody gives some bytes at each tick, until its context is done.
