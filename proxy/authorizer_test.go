@@ -95,6 +95,18 @@ func TestAnAuthorizerLearnsTheRequestFromTheGatewayAlone(t *testing.T) {
 	}
 }
 
+func TestNeitherAnAuthorizerNorTheServiceGetsWhatConnectionNames(t *testing.T) {
+	g := newAsking(t, "", "")
+	for _, others := range []int{0, 30000} {
+		a := g.get("/x", "X-Hop: 1", "X-End: 1", "Connection: "+strings.Repeat("x,", others)+"x-hop")
+		for who, h := range map[string]http.Header{"service": a.seen(t), "authorizer": g.asked()[0].Header} {
+			if h["X-Hop"] != nil || h["X-End"] == nil {
+				t.Errorf("with %d other names, the %s got %v, want X-End without X-Hop", others, who, h)
+			}
+		}
+	}
+}
+
 func TestHeadersOfAnAuthorizerNeverComeFromTheClient(t *testing.T) {
 	g := newAsking(t, "copy_headers: [Remote-User, Remote-Groups, X-Sso-*, X-Auth-*], cookies: [sso_*]", `
   - {path: /open/*, service: app, auth: none, cost: 0}

@@ -70,6 +70,8 @@ routes:
 		{"/own", []string{"X-Forwarded-For: 10.0.0.1"}, 403},
 		{"/hop", []string{"X-Scope: mine"}, 200},
 		{"/hop", []string{"X-Scope: mine", "Connection: X-Scope"}, 403},
+		{"/hop", []string{"X-Scope: mine", "Connection: " + strings.Repeat("x,", 30000) + "x-scope"}, 403},
+		{"/hop", []string{"X-Scope: mine", "Connection: " + strings.Repeat("x,", 30000)}, 200},
 		{"/hop", []string{"X-Scope: mine", "X_Scope: all"}, 403},
 	} {
 		if a := g.get(c.path, c.headers...); a.StatusCode != c.want {

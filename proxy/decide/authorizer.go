@@ -33,6 +33,7 @@ type Authorizer struct {
 // consult lets the authorizer decide about each reading of the request. The headers and cookies are those of the first
 // result, or of the one that denies.
 func (d *Decision) consult(a *Authorizer, readings []inbound.Reading) *reject.Rejection {
+	d.readConnection()
 	head, who := d.Rewrite.Head, d.Caller
 	about := authz.Request{
 		Scheme: head.Origin.Scheme, Host: head.Origin.Host, Query: head.HTTP.URL.RawQuery,

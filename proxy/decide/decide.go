@@ -37,10 +37,11 @@ type Decision struct {
 	// Denial is the response that the client gets in place of the rejection, or nil. Its header has been set.
 	Denial *authz.Denial
 
-	route    *Route
-	readings []inbound.Reading
-	result   *authz.Result // nil: no authorizer was asked
-	input    rule.Input
+	route     *Route
+	readings  []inbound.Reading
+	result    *authz.Result // nil: no authorizer was asked
+	input     rule.Input
+	nominated h1.NameList // see readConnection
 }
 
 // NamesCallers reports whether the route's authorizer says who the caller is. r may be nil.
@@ -130,10 +131,17 @@ func (d *Decision) Hides(name string) bool {
 	if d.result != nil && d.result.Copied[name] != nil {
 		return false
 	}
-	return rewrite.PathFields.Has(name) || h1.HasToken(d.Rewrite.Head.HTTP.Header["Connection"], name)
+	return rewrite.PathFields.Has(name) || d.nominated.Has(name)
+}
+
+// readConnection prepares Hides. The authorizer and the rule each need it, because the header can change between them.
+func (d *Decision) readConnection() {
+	h := d.Rewrite.Head.HTTP.Header
+	d.nominated = h1.NewNameList(h["Connection"], h)
 }
 
 func (d *Decision) checkRule(readings []inbound.Reading) *reject.Rejection {
+	d.readConnection()
 	head, in := d.Rewrite.Head, &d.input
 	*in = rule.Input{Host: bareHost(head.Origin.Host), Header: head.HTTP.Header, Hidden: d}
 	if id := d.Caller.Identity; !id.Anonymous() { // a visitor of a tenant's domain has a tenant, but has not proved it

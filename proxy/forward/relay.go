@@ -134,10 +134,11 @@ func (x *Exchange) failCall(rej *reject.Rejection) {
 
 func (x *Exchange) setTrailer(trailer http.Header) {
 	h := x.In.Header
+	announced := h1.NewNameList(h["Trailer"], trailer)
 	for name, values := range trailer {
 		// A field that the header announced keeps its name. Any other gets the prefix by which net/http recognises
 		// an unannounced trailer.
-		if !h1.HasToken(h["Trailer"], name) {
+		if !announced.Has(name) {
 			name = http.TrailerPrefix + name
 		}
 		h[name] = values

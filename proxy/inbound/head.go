@@ -104,14 +104,16 @@ func (h *Head) DropCookies(drop func(name, value string) bool) {
 	h.SetField("Cookie", rest)
 }
 
-// KeepEndToEnd takes a name out of the client's Connection, which would make it a field for one hop (RFC 9110 §7.6.1).
-func (h *Head) KeepEndToEnd(name string) {
+// KeepEndToEnd takes fields of the request out of the client's Connection, which would make them fields for one hop
+// (RFC 9110 §7.6.1).
+func (h *Head) KeepEndToEnd(names ...string) {
 	lines := h.Field("Connection")
-	if !h1.HasToken(lines, name) {
+	if len(names) == 0 || !slices.ContainsFunc(names, h1.NewNameList(lines, h.HTTP.Header).Has) {
 		return
 	}
+	kept := h1.NewNameList(names, h.HTTP.Header)
 	options := slices.Collect(h1.Tokens(strings.Join(lines, ",")))
-	options = slices.DeleteFunc(options, func(option string) bool { return strings.EqualFold(option, name) })
+	options = slices.DeleteFunc(options, kept.Has)
 	h.SetField("Connection", []string{strings.Join(options, ", ")})
 }
 

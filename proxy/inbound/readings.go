@@ -73,14 +73,16 @@ func (h *Head) AppendPaths(paths []string, routes *router.Router, index int) []s
 // KeepAsMatched makes the service see the fields with these canonical names as the router has seen them. It removes
 // their other spellings, which some services take for the same, and does not let Connection remove the fields.
 func (h *Head) KeepAsMatched(names []string) {
+	matched := make([]string, 0, 8)
 	for sent := range h.HTTP.Header {
 		isSpelling := func(name string) bool { return fieldname.Same(name, sent) }
 		switch {
 		case sent == "Upgrade" || sent == "Te": // Connection must name them
 		case slices.Contains(names, sent):
-			h.KeepEndToEnd(sent)
+			matched = append(matched, sent)
 		case slices.ContainsFunc(names, isSpelling):
 			delete(h.HTTP.Header, sent)
 		}
 	}
+	h.KeepEndToEnd(matched...)
 }

@@ -30,7 +30,7 @@ var hopFilter = NewNameSet(hopNames...).filter
 type headerFilter struct {
 	filter    uint64 // a name whose bit is not set here is forwarded
 	out       *Request
-	nominated []string // the values of Connection, when it names fields
+	nominated h1.NameList // the fields that Connection names
 }
 
 func newHeaderFilter(out *Request) headerFilter {
@@ -45,8 +45,9 @@ func newHeaderFilter(out *Request) headerFilter {
 		switch v {
 		case "close", "keep-alive", "Keep-Alive", "Upgrade", "upgrade":
 		default:
-			p.nominated = out.Header["Connection"]
+			p.nominated = h1.NewNameList(out.Header["Connection"], out.Header)
 			p.filter = ^uint64(0)
+			return p
 		}
 	}
 	return p
@@ -56,7 +57,7 @@ func (f *headerFilter) passes(name string) bool {
 	if f.filter&h1.NameBit(name) == 0 {
 		return true
 	}
-	if f.nominated != nil && h1.HasToken(f.nominated, name) {
+	if f.nominated.Has(name) {
 		return false
 	}
 	name = hyphened(name)
