@@ -4,7 +4,6 @@ import (
 	"encoding/hex"
 	"net/netip"
 	"strconv"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -106,7 +105,7 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 	if r.Unit != "" {
 		longest -= maxAmount
 	}
-	b = appendString(b, `,"path":"`, e.redact.SafePath(r.Path), longest)
+	b = appendString(b, `,"path":"`, e.redact.ShortPath(r.Path), longest)
 	b = appendOptional(b, `,"route":"`, r.Route, maxName)
 	b = appendOptional(b, `,"operation":"`, r.Operation, maxName)
 	b = appendOptional(b, `,"service":"`, r.Service, maxName)
@@ -174,16 +173,10 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 
 // appendRedacted appends a text without the secrets in it.
 func (e *encoder) appendRedacted(b []byte, text string, f textField) []byte {
-	// Redaction sees twice what is written, so that a secret at the cut is found. The text is cut between
-	// words, because half a secret is not recognised.
-	if len(text) > 2*f.limit {
-		text = text[:2*f.limit]
-		text = text[:max(strings.LastIndexByte(text, ' '), 0)] + ellipsis
-	}
 	if f.isID {
 		return AppendText(b, e.redact.SafeIdentifier(text), f.limit)
 	}
-	return AppendText(b, e.redact.SafeText(text), f.limit)
+	return AppendText(b, e.redact.ShortText(text), f.limit)
 }
 
 // appendCached is appendRedacted with a cache, for texts that many requests share.

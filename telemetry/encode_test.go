@@ -224,9 +224,13 @@ func TestLinesAreRedacted(t *testing.T) {
 		}
 	}
 	// A long text is cut before redaction, which must not leave half a secret.
-	r.UserAgent = "password=" + strings.Repeat("hunter2", 52) + " 4111111111111111"
-	if line := string(e.append(nil, r)); strings.Contains(line, "4111") {
-		t.Errorf("half a card is still in %s", line)
+	for n := 1; n < 320; n++ {
+		for _, card := range []string{" 4111111111111111", " 4111 1111 1111 1111"} {
+			r.UserAgent = "password=" + strings.Repeat("hunter2", n) + card + strings.Repeat(" more", 500)
+			if line := string(e.append(nil, r)); strings.Contains(line, "4111") {
+				t.Fatalf("half a card is still in %s", line)
+			}
+		}
 	}
 	r = fullRecord()
 	with, without := e.append(nil, r), encodeLine(r)

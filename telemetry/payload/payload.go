@@ -214,9 +214,9 @@ func (c *Capture) line(rule string, rec *telemetry.Record, query string, request
 	field("route", rec.Route, 256)
 	b = fmt.Appendf(b, `,"status":%d,"rule":"%s"`, rec.Status, telemetry.AppendText(nil, rule, 128))
 	field("method", rec.Method, 32)
-	field("host", red.SafeText(rec.Host), 255)
-	field("path", red.SafePath(rec.Path), 1024)
-	field("query", string(red.Query(nil, []byte(query))), 1024)
+	field("host", red.ShortText(rec.Host), 255)
+	field("path", red.ShortPath(rec.Path), 1024)
+	field("query", red.ShortQuery(query), 1024)
 	b = c.appendSide(b, "request", request, &c.request)
 	b = c.appendSide(b, "response", response, &c.response)
 	return append(b, '}')
@@ -233,9 +233,9 @@ func (c *Capture) appendSide(b []byte, what string, h http.Header, body *body) [
 		if len(b) > start {
 			b = append(b, ',')
 		}
-		value := c.r.o.Redact.Header(nil, name, []byte(strings.Join(h[name], ", ")))
-		b = telemetry.AppendText(append(b, '"'), string(c.r.o.Redact.Text(nil, []byte(name))), 128)
-		b = append(telemetry.AppendText(append(b, `":"`...), string(value), 1024), '"')
+		value := c.r.o.Redact.ShortHeader(name, strings.Join(h[name], ", "))
+		b = telemetry.AppendText(append(b, '"'), c.r.o.Redact.ShortHeader("", name), 128)
+		b = append(telemetry.AppendText(append(b, `":"`...), value, 1024), '"')
 	}
 	b = append(b, '}')
 	if body.s == nil {
@@ -244,8 +244,8 @@ func (c *Capture) appendSide(b []byte, what string, h http.Header, body *body) [
 	text, size, all := body.s.Finish(body.whole)
 	member := func(suffix string) []byte { return append(append(append(b, `,"`...), what...), suffix...) }
 	if body.encoded != "" {
-		encoding := c.r.o.Redact.Text(nil, []byte(body.encoded))
-		b = append(telemetry.AppendText(member(`_encoding":"`), string(encoding), 64), '"')
+		encoding := c.r.o.Redact.ShortHeader("", body.encoded)
+		b = append(telemetry.AppendText(member(`_encoding":"`), encoding, 64), '"')
 	}
 	b = append(telemetry.AppendText(member(`_body":"`), string(text), c.r.o.MaxBody), '"')
 	b = strconv.AppendInt(member(`_bytes":`), size, 10)

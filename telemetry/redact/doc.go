@@ -2,7 +2,7 @@
 // paths and texts.
 //
 //	body in pieces ──> Stream ── unit by unit ──┐
-//	Text, JSON, Form, Query, Path, Header ──────┴──> by name ──> by detector, pattern ──> dst
+//	Secrets, URL, Query, Path, Header ──────────┴──> by name ──> by detector, pattern ──> dst
 //
 // A value is redacted when its name marks it as a secret (password, api_key, Authorization; see names.go) or
 // as a person's name or address (people.go), or when a detector recognises it by its form and, where there are any,

@@ -370,3 +370,6 @@ func (r *Redactor) Body(dst []byte, contentType string, body []byte) []byte {
 
 // JSON appends the redacted form of a JSON document.
 func (r *Redactor) JSON(dst, body []byte) []byte { return r.Body(dst, "application/json", body) }
+
+// Text appends the redacted form of src, which may be any text.
+func (r *Redactor) Text(dst, src []byte) []byte { return r.text(dst, src, r.on) }

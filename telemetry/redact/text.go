@@ -74,19 +74,8 @@ func (r *Redactor) safeWithout(text string, off kinds) string {
 	return string(d.out)
 }
 
-// SafePath is [Redactor.Path] for a string. A nil Redactor returns the path as it is.
-func (r *Redactor) SafePath(path string) string {
-	if r == nil || r.CleanPath(bytesOf(path)) {
-		return path
-	}
-	return string(r.Path(nil, bytesOf(path)))
-}
-
 // bytesOf returns s as bytes without a copy. They must not be written to.
 func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
-
-// Text appends the redacted form of src, which may be any text.
-func (r *Redactor) Text(dst, src []byte) []byte { return r.text(dst, src, r.on) }
 
 // Secrets appends src without credentials, cards, accounts, mailboxes and international phone numbers.
 // Versions, addresses and ids stay, because operators need them to find a fault; so do national phone

@@ -50,13 +50,21 @@ func (r *Redactor) markField(dst, value []byte) []byte {
 
 // Header appends the redacted value of a header field.
 func (r *Redactor) Header(dst []byte, name string, value []byte) []byte {
-	switch name {
-	case "Referer", "Location", "Content-Location", "Origin", "Link", "Refresh":
+	switch {
+	case holdsURL(name):
 		return r.URL(dst, value)
-	case "User-Agent":
+	case name == "User-Agent":
 		return r.Secrets(dst, value)
 	}
 	return r.byName(dst, value, r.names.of(bytesOf(name)))
+}
+
+func holdsURL(header string) bool {
+	switch header {
+	case "Referer", "Location", "Content-Location", "Origin", "Link", "Refresh":
+		return true
+	}
+	return false
 }
 
 // URL appends a redacted URL. Query and fragment are redacted by the names in them.

@@ -109,7 +109,7 @@ func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation
 	}
 	if j.Alias != "" {
 		note("it was also judged as %s, because a service with a root path runs the same handler for both paths; "+
-			"if the handlers differ, give the request's path a route of its own", red.SafePath(j.Alias))
+			"if the handlers differ, give the request's path a route of its own", red.ShortPath(j.Alias))
 	}
 	if j.HostInDoubt {
 		note("the official MCP servers send this status unless the Host header is localhost with a port; "+
@@ -138,8 +138,8 @@ func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation
 	}
 	for _, t := range j.Tries {
 		x.Tries = append(x.Tries, Attempt{
-			Upstream: t.Upstream, Method: t.Method, Path: red.SafePath(t.Path),
-			At: millis(t.Start), Took: millis(t.Duration), Status: t.Status, Error: red.SafeText(t.Error),
+			Upstream: t.Upstream, Method: t.Method, Path: red.ShortPath(t.Path),
+			At: millis(t.Start), Took: millis(t.Duration), Status: t.Status, Error: red.ShortText(t.Error),
 		})
 	}
 	x.Firewall, x.Response = firewall(r.WAF, red), firewall(r.WAFResponse, red)
@@ -181,7 +181,7 @@ func firewall(w *telemetry.WAFRecord, red *redact.Redactor) *Firewall {
 	for i, rule := range w.Rules {
 		f := Finding{Rule: rule}
 		if i < len(w.Parts) {
-			f.Part = red.SafeText(w.Parts[i])
+			f.Part = red.ShortText(w.Parts[i])
 		}
 		if i < len(w.MaskedMatches) {
 			f.Match = w.MaskedMatches[i]

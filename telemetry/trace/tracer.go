@@ -134,7 +134,7 @@ func (s *spans) address(u *url.URL) {
 			port = 443
 		}
 	}
-	s.text("server.address", s.red.SafeText(u.Hostname()))
+	s.text("server.address", s.red.ShortText(u.Hostname()))
 	s.number("server.port", port)
 }
 
@@ -146,7 +146,7 @@ func (s *spans) server(r *telemetry.Record, j *Request, parent telemetry.SpanID)
 	s.open(name, kindServer, r.SpanID, parent, r.Time, r.Time.Add(r.Duration))
 	s.method(r.Method)
 	s.text("url.scheme", j.Scheme)
-	s.text("url.path", s.red.SafePath(r.Path))
+	s.text("url.path", s.red.ShortPath(r.Path))
 	s.text("http.route", r.Route)
 	s.address(&url.URL{Scheme: j.Scheme, Host: r.Host})
 	s.text("network.protocol.name", "http")
@@ -157,7 +157,7 @@ func (s *spans) server(r *telemetry.Record, j *Request, parent telemetry.SpanID)
 	if r.Client.IsValid() {
 		s.text("client.address", r.Client.String())
 	}
-	s.text("user_agent.original", s.red.SafeText(r.UserAgent))
+	s.text("user_agent.original", s.red.ShortText(r.UserAgent))
 	s.number("http.response.status_code", int64(r.Status))
 	s.number("http.request.body.size", r.BytesIn)
 	s.number("http.response.body.size", r.BytesOut)
@@ -179,7 +179,7 @@ func (s *spans) server(r *telemetry.Record, j *Request, parent telemetry.SpanID)
 	if r.WAFResponse != nil {
 		s.text("sluice.waf_response", r.WAFResponse.Action)
 	}
-	s.close(r.Status >= 500, s.red.SafeText(r.Error))
+	s.close(r.Status >= 500, s.red.ShortText(r.Error))
 }
 
 func (s *spans) try(r *telemetry.Record, j *Request, before int) {
@@ -190,9 +190,9 @@ func (s *spans) try(r *telemetry.Record, j *Request, before int) {
 	}
 	s.open("upstream", kindClient, id, r.SpanID, r.Time.Add(t.Start), r.Time.Add(t.Start+t.Duration))
 	s.method(cmp.Or(t.Method, r.Method))
-	s.text("url.path", s.red.SafePath(t.Path))
+	s.text("url.path", s.red.ShortPath(t.Path))
 	if u, err := url.Parse(t.Upstream); err == nil {
-		s.text("url.full", strings.TrimRight(t.Upstream, "/")+s.red.SafePath(j.SentPath))
+		s.text("url.full", strings.TrimRight(t.Upstream, "/")+s.red.ShortPath(j.SentPath))
 		s.address(u)
 	}
 	if t.Error != "" {
@@ -207,7 +207,7 @@ func (s *spans) try(r *telemetry.Record, j *Request, before int) {
 	if before > 0 {
 		s.number("http.request.resend_count", int64(before))
 	}
-	s.close(t.Error != "" || t.Status >= 400, s.red.SafeText(t.Error))
+	s.close(t.Error != "" || t.Status >= 400, s.red.ShortText(t.Error))
 }
 
 func (s *spans) open(name string, kind int64, id, parent telemetry.SpanID, begin, end time.Time) {

@@ -95,7 +95,7 @@ func (l *Log) Write(e *Event) {
 	}
 	l.count(e)
 	line := buffers.Get().(*[telemetry.MaxLine]byte)
-	l.to.Write(l.append(line[:0], e, l.redact.SafeText(e.Target)))
+	l.to.Write(l.append(line[:0], e, l.redact.ShortText(e.Target)))
 	buffers.Put(line)
 }
 
@@ -105,7 +105,7 @@ func (l *Log) WriteAudit(e Event) {
 	e.Reason = l.redact.SafeText(e.Reason)
 	e.Details = l.redact.SafeIdentifier(e.Details)
 	if e.Status >= http.StatusBadRequest { // its target is unchecked text, and any viewer could fill the reserve
-		l.to.Write(l.append(nil, &e, l.redact.SafeText(e.Target)))
+		l.to.Write(l.append(nil, &e, l.redact.ShortText(e.Target)))
 		return
 	}
 	l.to.WritePriority(l.append(nil, &e, l.redact.SafeIdentifier(e.Target)))
@@ -167,7 +167,7 @@ func (l *Log) append(b []byte, e *Event, safeTarget string) []byte {
 		b = strconv.AppendFloat(append(b, `,"limit":`...), e.Limit, 'f', 0, 64)
 	}
 	b = telemetry.AppendMember(b, "method", e.Method, maxWord)
-	b = telemetry.AppendMember(b, "path", l.redact.SafePath(e.Path), maxText)
-	b = telemetry.AppendMember(b, "user_agent", l.redact.SafeText(e.Agent), 2*maxWord)
+	b = telemetry.AppendMember(b, "path", l.redact.ShortPath(e.Path), maxText)
+	b = telemetry.AppendMember(b, "user_agent", l.redact.ShortText(e.Agent), 2*maxWord)
 	return append(b, '}')
 }

@@ -65,6 +65,17 @@ func TestClientsCannotForgeLines(t *testing.T) {
 	}
 }
 
+func TestLongValuesAreCutBeforeTheirRedaction(t *testing.T) {
+	var got lines
+	e := full()
+	token := "eyJ" + strings.Repeat("x", 60000)
+	e.Path, e.Agent = "/a/"+token+"/end", "curl "+token+" end"
+	New(&got, redact.Default()).Write(e)
+	if want := `"path":"/a/…","user_agent":"curl …"`; !strings.Contains(got[0], want) {
+		t.Errorf("got %s, want %s in it", got[0], want)
+	}
+}
+
 func TestTheMetricIsBounded(t *testing.T) {
 	var got lines
 	l := New(&got, redact.Default())
