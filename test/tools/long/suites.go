@@ -57,7 +57,10 @@ var suites = []suite{{
 }, {
 	name: "access", minutes: 1, needs: []string{prebuilt},
 	about: "No caller reaches a route that is closed to it, even during a change.",
-	steps: []step{{dir: "test/generated/access"}, {dir: "conf", run: "TestChecksAgreeWithTheRouter"}},
+	steps: []step{
+		{dir: "test/generated/access"}, {dir: "conf", run: "TestChecksAgreeWithTheRouter"},
+		{dir: "cmd/importer/draft", run: "TestNoImportReachesFurther"},
+	},
 }, {
 	name: "handlers", minutes: 2, needs: []string{prebuilt, "env-frameworks"},
 	about: "No spelling of a request runs a handler of FastAPI, Django or Flask past the rules of its route.",
