@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -15,6 +16,9 @@ const holdUnknown = 30 * time.Second
 
 // synTimeout is when TCP first repeats a SYN (RFC 6298 §2.1).
 const synTimeout = time.Second
+
+// probeTimeout lets a probe lose two SYNs.
+const probeTimeout = 4 * time.Second
 
 var errOldAddress = errors.New("the address may no longer belong to the name")
 
@@ -60,8 +64,24 @@ func (c *confirmation) holds() bool {
 
 // mayReachOther reports whether a new connection to the address of a name could lead to another service.
 func (e *Endpoint) mayReachOther() bool {
-	isVerified := e.secure && !e.id.tls.InsecureSkipVerify
-	return !isVerified && !e.confirmation.holds()
+	return !e.isVerified() && !e.confirmation.holds()
+}
+
+func (e *Endpoint) isVerified() bool { return e.secure && !e.id.tls.InsecureSkipVerify }
+
+// probeUnconfirmed connects once to each address of e's name that stays although a lookup has not found it. Without
+// requests, nothing else would notice that its owner has stopped.
+func (e *Endpoint) probeUnconfirmed(ctx context.Context, found *lookupResult) {
+	for _, x := range e.addressEndpoints() {
+		if x == e || x.isVerified() || slices.Contains(found.addresses, x.address) {
+			continue
+		}
+		e.reg.workers.Go(func() {
+			if sock, err := x.open(ctx, Timeouts{Reach: probeTimeout}); err == nil {
+				sock.Close()
+			}
+		})
+	}
 }
 
 // openAddress opens a socket to the address of a name. It does not wait for the next lookup to drop an address, because

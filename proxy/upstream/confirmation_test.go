@@ -72,6 +72,8 @@ func TestWhenAnUnconfirmedAddressIsDropped(t *testing.T) {
 	failingFor6 := func(c *container) { c.dns.fail("ip6") }
 	silent := func(c *container) { c.silent.Store(true) }
 	refused := func(c *container) { c.failOnce(syscall.ECONNREFUSED) }
+	stops := func(c *container) { c.errno.Store(uint32(syscall.EHOSTUNREACH)) }
+	otherStarts := func(c *container) { c.errno.Store(0) }
 	noFiles := func(c *container) { c.failOnce(syscall.EMFILE) }
 	clientLeaves := func(c *container) {
 		ctx, cancel := context.WithCancel(context.Background())
@@ -91,6 +93,7 @@ func TestWhenAnUnconfirmedAddressIsDropped(t *testing.T) {
 		{"unknown for longer", steps{unknown, seconds(31)}, false},
 		{"unknown, and IPv6 fails", steps{unknown, failingFor6, seconds(31)}, false},
 		{"a long outage", steps{failing, seconds(120)}, true},
+		{"replaced in an outage, without requests", steps{failing, seconds(6), stops, seconds(6), otherStarts}, false},
 		{"refused, then unknown", steps{refused, unknown, seconds(6)}, false},
 		{"refused in an outage", steps{failing, seconds(6), refused}, false},
 		{"refused while the resolver is silent", steps{silent, seconds(11), refused}, false},

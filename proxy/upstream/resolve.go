@@ -35,11 +35,12 @@ func (e *Endpoint) followDNS(ctx context.Context) {
 		}
 		err := found.err()
 		if err != nil && !failed {
-			e.reg.opts.Log.Warn("the name of an upstream cannot be looked up; its known addresses stay in use",
+			e.reg.opts.Log.Warn("the name of an upstream cannot be looked up",
 				"service", e.id.service, "upstream", e.url, "error", err)
 		}
 		failed = err != nil
 		e.reg.resolved(e, found)
+		e.probeUnconfirmed(ctx, found)
 		if wait.Sleep(ctx, minLookupInterval) != nil {
 			return
 		}

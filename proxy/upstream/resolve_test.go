@@ -79,7 +79,7 @@ func addresses(s *Service) string {
 func TestANameIsFollowedInDNS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var dns names
-		r := NewRegistry(Options{Resolve: dns.Resolve})
+		r := NewRegistry(Options{Resolve: dns.Resolve, Dial: new(container).dial})
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error)
 		go func() { ended <- r.Run(ctx) }()
