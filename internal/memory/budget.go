@@ -10,10 +10,11 @@ import (
 // Use is what memory is reserved for.
 type Use uint8
 
-// The uses. A request can do without all but Required and Response.
+// The uses. A request can do without all but the first three.
 const (
 	Required    Use = iota // a request's body that must be inspected, validated, metered or transformed
 	Response               // the same for a response. The service has acted, so it may overdraw the budget.
+	Decoder                // what a passing response needs to be decompressed. It can wait, so it leaves others more room.
 	Retry                  // the copy of a body for another try
 	Mirror                 // the copy of a request for a mirror
 	Detect                 // a body that the firewall inspects in detect mode
@@ -27,11 +28,12 @@ const (
 
 // useNames are the labels of the uses in metrics.
 var useNames = [numUses]string{
-	"required", "required", "retry", "mirror", "detect", "detect", "capture", "length", "compression", "transfer",
+	"required", "required", "required",
+	"retry", "mirror", "detect", "detect", "capture", "length", "compression", "transfer",
 }
 
 // IsOptional reports whether a request can do without the use.
-func (u Use) IsOptional() bool { return u > Response }
+func (u Use) IsOptional() bool { return u > Decoder }
 
 // Percentages of the memory limit that the live memory of the process may reach.
 const (
@@ -67,6 +69,7 @@ type Budget struct {
 	goroutines atomic.Int64
 	bytes      pool
 	waiting    waiting
+	spareTaken atomic.Bool // see Reservation.TakeSpare
 	denied     [numUses]atomic.Uint64
 	shed       atomic.Uint64
 }
@@ -178,7 +181,7 @@ func (a Account) ceiling(use Use, n, own int64) int64 {
 	// A crowd of connections shrinks the budget. It must not take from tenants the room for their bodies. Responses stop
 	// earlier than uploads, because nothing takes their memory back from a client that does not read.
 	until := int64(100)
-	if use == Response {
+	if use == Response || use == Decoder {
 		until = shedPercent
 	}
 	return max(b.size(), b.room(min(most, percentOf(b.limit.Load(), bodyPercent)), until))
@@ -196,6 +199,8 @@ func (a Account) lacks(use Use, n, used, own int64) int64 {
 		keptFree = own
 	case used <= n: // the only request may have all
 		keptFree = 0
+	case use == Decoder:
+		keptFree = own
 	}
 	lack := used + keptFree - ceiling
 	if use == Response && a.class == Tenant && own > quietBytes {

@@ -21,6 +21,7 @@ type Reservation struct {
 	account Account
 	bytes   int64
 	upload  *waiter // nil: Read has not waited for a client
+	isSpare bool    // see TakeSpare
 }
 
 // Account returns the account to which the reservation belongs.
@@ -135,16 +136,31 @@ func (r *Reservation) Set(n int64) {
 	r.bytes = n
 }
 
+// TakeSpare is Set for one reservation of the budget at a time, and reports whether r is that one. It is for work that
+// cannot give up after Await has failed, so that one can always finish and make room for the others.
+func (r *Reservation) TakeSpare(n int64) bool {
+	if !r.account.budget.spareTaken.CompareAndSwap(false, true) {
+		return false
+	}
+	r.isSpare = true
+	r.Set(n)
+	return true
+}
+
 // Release empties the reservation. It can be used again.
 func (r *Reservation) Release() {
 	if r.bytes != 0 {
 		r.Set(0)
+	}
+	if r.isSpare {
+		r.isSpare = false
+		r.account.budget.spareTaken.Store(false)
 	}
 }
 
 // Move returns a reservation with the bytes of r, which is empty afterwards.
 func (r *Reservation) Move() Reservation {
 	moved := *r
-	r.bytes, r.upload = 0, nil
+	*r = Reservation{account: r.account}
 	return moved
 }

@@ -10,8 +10,11 @@ import (
 // maxDecompressed bounds the work for one compressed response, in bytes.
 const maxDecompressed = 1 << 30
 
-// maxKept is how many compressed bytes are kept before a response needs a decoder of its own.
-const maxKept = 256 << 10
+// How many compressed bytes of a response are kept.
+const (
+	alwaysKept = 256 << 10 // without waiting for room
+	maxKept    = 1 << 20   // before it needs a decoder, whose window its content then mostly fills
+)
 
 // decompressor decompresses a body whose parts are written to it, and charges the memory for that to the budget.
 //
@@ -34,8 +37,7 @@ func (d *decompressor) Write(p []byte) (int, error) {
 		return d.decoder.Write(p)
 	}
 	d.kept = append(d.kept, p...)
-	d.memory.Set(int64(cap(d.kept)))
-	if len(d.kept) > 0 && d.reserveDecoder() {
+	if len(d.kept) > 0 && d.reserve() {
 		d.decoder = newPushDecoder(d.coding.DecodeStream, d.to)
 		_, _ = d.decoder.Write(d.kept)
 		d.kept = nil
@@ -43,18 +45,29 @@ func (d *decompressor) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// reserveDecoder reports whether the body gets its decoder now.
-func (d *decompressor) reserveDecoder() bool {
+// reserve reserves the memory for a decoder, or else for the kept parts, and reports whether it was the decoder.
+func (d *decompressor) reserve() bool {
 	// A budget that is smaller than a window must still let responses pass.
-	size := min(d.coding.DecoderBytes(d.kept), d.memory.Account().Largest()/2)
+	size := min(d.coding.DecoderBytes(d.kept), d.memory.Account().Largest()/4)
+	kept := int64(len(d.kept))
+	held := 2 * kept // the buffer is copied when it grows
 	switch {
-	case !d.coding.HasLargeWindow(), int64(len(d.kept)) >= size: // keeping the parts would save nothing
+	case !d.coding.HasLargeWindow(), held >= size: // keeping the parts would save nothing
 		d.memory.Set(size)
 		return true
-	case len(d.kept) > maxKept:
-		return d.memory.Await(size, memory.Response) == nil
+	case d.eager && d.memory.Resize(size, memory.Transfer):
+		return true
+	case kept > maxKept:
+		if d.memory.Await(size, memory.Decoder) == nil || d.memory.TakeSpare(size) {
+			return true
+		}
+	case kept > alwaysKept: // kept parts must leave room for a decoder
+		if d.memory.AwaitPart(held, size, memory.Decoder) != nil && d.memory.TakeSpare(size) {
+			return true
+		}
 	}
-	return d.eager && d.memory.Resize(size, memory.Transfer)
+	d.memory.Set(held)
+	return false
 }
 
 // failed reports whether the decoder has ended before its input.
@@ -68,6 +81,6 @@ func (d *decompressor) end() {
 	}
 	if kept := d.kept; len(kept) > 0 {
 		d.kept = nil
-		d.coding.CopyResponse(d.to, kept, maxDecompressed)
+		d.coding.CopyResponse(d.to, kept, maxDecompressed, d.memory.Account())
 	}
 }

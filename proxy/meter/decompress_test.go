@@ -12,11 +12,15 @@ import (
 	"time"
 
 	"sluice/internal/memory"
+	"sluice/internal/testkit/long"
+	"sluice/internal/testkit/race"
 )
 
 func TestAShortageOfMemoryDoesNotChangeACost(t *testing.T) {
+	long.Test(t)
+	race.Skip(t)
 	for _, coding := range []string{"gzip", "deflate", "zstd", "br"} {
-		for _, size := range []int{100, 2 * maxKept} {
+		for _, size := range []int{100, alwaysKept + 50_000, maxKept + 50_000} {
 			noise := make([]byte, size)
 			rand.NewChaCha8([32]byte{}).Read(noise)
 			body := pack(coding, `{"id":"`+hex.EncodeToString(noise)+`","usage":{"input_tokens":3,"output_tokens":4}}`, false)
@@ -31,24 +35,48 @@ func TestAShortageOfMemoryDoesNotChangeACost(t *testing.T) {
 	}
 }
 
+func TestResponsesPassInTurnWhenTheBudgetIsFull(t *testing.T) {
+	noise := make([]byte, 2*alwaysKept)
+	rand.NewChaCha8([32]byte{}).Read(noise)
+	body := pack("br", string(noise), false)
+	synctest.Test(t, func(t *testing.T) {
+		var budget memory.Budget
+		budget.SetMaxSize(1 << 30)
+		other := budget.Account(1, memory.Tenant).Reservation()
+		other.Set(1 << 31)
+		for range 2 {
+			r := New(&byPlace).Begin(Request{Method: http.MethodPost, Memory: budget.Account(2, memory.Tenant)})
+			w := r.Head(http.StatusOK, http.Header{"Content-Encoding": {"br"}})
+			began := time.Now()
+			for part := range slices.Chunk(body, 32<<10) {
+				w.Write(part)
+			}
+			r.End(Outcome{Sent: true, Complete: true})
+			if waited := time.Since(began); waited > 8*time.Second {
+				t.Errorf("the response has waited for %v, want one wait of at most 8 s", waited)
+			}
+		}
+	})
+}
+
 func checkCostWithBudget(t *testing.T, coding string, body []byte, size, taken int64) {
 	var budget memory.Budget
 	budget.SetMaxSize(size)
 	other := budget.Account(1, memory.Tenant).Reservation()
-	other.Set(taken)
+	other.TakeSpare(taken)
 	r := New(&byPlace).Begin(Request{Method: http.MethodPost, Memory: budget.Account(2, memory.Tenant)})
 	w := r.Head(http.StatusOK, http.Header{"Content-Encoding": {coding}})
 	began := time.Now()
 	for part := range slices.Chunk(body, 32<<10) {
 		w.Write(part)
 	}
-	isSmall, isShort := len(body) < maxKept, taken > 0
-	if waited := time.Since(began); waited > 0 && (isSmall || !isShort) {
+	isShort := taken > 0
+	if waited := time.Since(began); waited > 0 && (len(body) < alwaysKept || !isShort) {
 		t.Errorf("the response has waited for %v", waited)
 	}
 	held := budget.Stats().UsedBytes - taken
-	holdsWindow := held > 3<<20 // the least that Brotli or zstd reserves
-	if held == 0 || (holdsWindow && (isSmall || isShort)) {
+	holdsWindow := held > max(2*int64(len(body)), 1<<20)
+	if held == 0 || (holdsWindow && (len(body) < maxKept || isShort)) {
 		t.Errorf("the response holds %d bytes", held)
 	}
 	if got := r.End(Outcome{Sent: true, Complete: true}); got.Amount != 3_000_000_004 || got.Estimated {

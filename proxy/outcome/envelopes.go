@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"strings"
 
+	"sluice/internal/memory"
 	"sluice/proxy/wire/coding"
 	"sluice/proxy/wire/envelope"
 )
@@ -15,6 +16,7 @@ const maxLast = 16 << 10
 
 // envelopes follows the body of gRPC-Web or of a stream of Connect, whose last envelope has the status of the call.
 type envelopes struct {
+	account  memory.Account
 	isBase64 bool
 	text     []byte // of base64, less than the four characters of a group
 
@@ -73,7 +75,8 @@ func (e *envelopes) status() string {
 	content := e.last[envelope.Size:]
 	if e.last[0]&envelope.Compressed != 0 {
 		var plain bytes.Buffer
-		coding.Gzip.CopyResponse(&plain, content, maxLast) // the one compression that all implementations have
+		// gzip is the one compression that all implementations have.
+		coding.Gzip.CopyResponse(&plain, content, maxLast, e.account)
 		content = plain.Bytes()
 	}
 	var end struct{ Error struct{ Code string } }

@@ -40,7 +40,7 @@ func (s *Stream) Begin(h http.Header, account memory.Account, upload Upload, nex
 		s.events = new(meter.Watch)
 		s.events.Begin(h, account, s.seeValue, s.seeEvent)
 	case strings.HasPrefix(media, "application/grpc-web"), strings.HasPrefix(media, "application/connect+"):
-		s.envelopes = &envelopes{isBase64: strings.HasPrefix(media, "application/grpc-web-text")}
+		s.envelopes = &envelopes{account: account, isBase64: strings.HasPrefix(media, "application/grpc-web-text")}
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"sluice/internal/shardmap"
 	"sluice/internal/testkit/midnight"
 	"sluice/limiter"
+	"sluice/proxy/body"
 	"sluice/proxy/caller"
 	"sluice/proxy/inbound"
 	"sluice/proxy/meter"
@@ -161,7 +162,7 @@ func (c *customer) begin(x *exchange, target string) func(ending) answer {
 	}
 	x.Open(&c.limits, &c.caller, &telemetry.Record{Time: head.Start, Method: r.Method}, head)
 	x.UseRoute(c.routes[i], nil)
-	payment, rej := x.Charge(r.Method, nil)
+	payment, rej := x.Charge(r.Method, new(body.Request))
 	x.Payment = payment
 	return func(end ending) answer {
 		if rej != nil {

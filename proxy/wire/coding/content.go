@@ -100,8 +100,9 @@ func (c Coding) Extract(compressed []byte, size int, room Room) (content []byte,
 
 // CopyResponse writes up to limit bytes of the content of a response in memory, as far as it can be decoded. It is for
 // responses that decide a cost, so it waits for its turn however long that takes. The writer must not wait.
-func (c Coding) CopyResponse(to io.Writer, compressed []byte, limit int) {
-	_ = c.decodeInTurn(compressed, limit, waiter{sender: service}, func(r io.Reader) error {
+func (c Coding) CopyResponse(to io.Writer, compressed []byte, limit int, caller memory.Account) {
+	owner, _ := caller.Owner()
+	_ = c.decodeInTurn(compressed, limit, waiter{sender: service, owner: owner}, func(r io.Reader) error {
 		_, err := io.CopyBuffer(to, r, make([]byte, 4<<10))
 		return err
 	})

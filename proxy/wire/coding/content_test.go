@@ -6,8 +6,10 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/andybalholm/brotli"
 
@@ -73,6 +75,27 @@ func TestContentCountsAgainstTheBudget(t *testing.T) {
 	}
 }
 
+func TestOneTenantLeavesTurnsForTheOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		size := turnBytes() / 4
+		var busy sync.WaitGroup
+		defer busy.Wait()
+		for range 100 {
+			busy.Go(func() {
+				slow, _ := waiter{owner: 1, sender: tenant}.takeTurn(Brotli, size)
+				time.Sleep(time.Second)
+				slow.end()
+			})
+		}
+		synctest.Wait()
+		other, err := waiter{owner: 2, sender: tenant, patience: time.Millisecond}.takeTurn(Brotli, size)
+		if err != nil {
+			t.Fatalf("another tenant got %v", err)
+		}
+		other.end()
+	})
+}
+
 func TestStrangersWaitForTheirTurnAndDelayNobodyElse(t *testing.T) {
 	compressed := inBrotli([]byte("content"), 16)
 	synctest.Test(t, func(t *testing.T) {
@@ -88,7 +111,7 @@ func TestStrangersWaitForTheirTurnAndDelayNobodyElse(t *testing.T) {
 		ofTenant := decode(Brotli, compressed, memory.Tenant)
 		inGzip := decode(Gzip, CompressGzip([]byte("content")), memory.Anonymous)
 		var response strings.Builder
-		Brotli.CopyResponse(&response, compressed, 100)
+		Brotli.CopyResponse(&response, compressed, 100, memory.Account{})
 		if err := errors.Join(ofTenant, inGzip); err != nil || response.String() != "content" {
 			t.Errorf("the others got %v and %q", err, response.String())
 		}

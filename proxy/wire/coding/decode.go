@@ -69,6 +69,9 @@ func (c Coding) DecodeStream(compressed io.Reader, read func(io.Reader) error) e
 // decodeInTurn calls read with a reader of up to limit bytes of the content of a body in memory. read must not wait for
 // anything. The error is ErrMalformed if input is left over.
 func (c Coding) decodeInTurn(compressed []byte, limit int, w waiter, read func(io.Reader) error) error {
+	if !c.CanDecode() {
+		return ErrMalformed
+	}
 	rest := bytes.NewReader(compressed) // an io.ByteReader, so a decoder reads no more than it needs
 	var from io.Reader = rest
 	begin := compressed

@@ -74,7 +74,7 @@ type decodingPlace struct {
 
 func decodingPlaces(coding string) []decodingPlace {
 	const json = "application/json"
-	short, long := compressedJSON(coding, 0, 9<<20), compressedJSON(coding, 400<<10, 9<<20)
+	short, long := compressedJSON(coding, 0, 9<<20), compressedJSON(coding, 1200<<10, 7<<20)
 	encoding := testkit.Header("Content-Encoding", coding)
 	whole := []testkit.Option{testkit.Body(json, short), encoding}
 	largestPrompt := []testkit.Option{testkit.Body(json, compressedJSON(coding, 0, 4_000_000)), encoding}
