@@ -176,7 +176,7 @@ func (e *encoder) appendRedacted(b []byte, text string, f textField) []byte {
 	if f.isID {
 		return AppendText(b, e.redact.SafeIdentifier(text), f.limit)
 	}
-	return AppendText(b, e.redact.ShortText(text), f.limit)
+	return AppendText(b, e.redact.TextWithin(text, 2*f.limit), f.limit)
 }
 
 // appendCached is appendRedacted with a cache, for texts that many requests share.

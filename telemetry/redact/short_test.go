@@ -34,10 +34,10 @@ func TestACutValueShowsNoHalfSecret(t *testing.T) {
 			for range 200 {
 				longPassword := "https://ann:" + strings.Repeat("z", 3000) + "@host"
 				secret := kind.escape(c.pick(c.free(), c.free(), c.cardNumber(), c.ibanNumber(), longPassword))
-				at := []int{maxShownBytes, maxReadBytes}[c.IntN(2)] - c.IntN(min(len(secret), 50))
+				at := []int{maxShownBytes, 2 * maxShownBytes}[c.IntN(2)] - c.IntN(min(len(secret), 50))
 				filler := c.pick("www", "eyJ") + strings.Repeat("w", at) // a JWT shrinks, which moves the secret forward
 				value := (kind.begin + filler)[:at-len(kind.separator)] + kind.separator + secret +
-					strings.Repeat(kind.separator+"more", 300)
+					strings.Repeat(kind.separator+"more", 1500)
 
 				got, isCut := strings.CutSuffix(kind.short(value), "…")
 				whole := string(kind.whole(nil, []byte(value)))
@@ -51,13 +51,20 @@ func TestACutValueShowsNoHalfSecret(t *testing.T) {
 
 func TestACutTextShowsNoHalfOfAPatternsMatch(t *testing.T) {
 	r := mustNew(t, Options{Patterns: map[string]string{"block": "BEGIN.*END"}})
-	if got := r.ShortText("BEGIN " + strings.Repeat("private ", 1000) + "END"); strings.Contains(got, "private") {
+	if got := r.ShortText("BEGIN " + strings.Repeat("private ", 2000) + "END"); strings.Contains(got, "private") {
 		t.Errorf("got %s", got)
 	}
 }
 
+func TestALongTokenDoesNotHideWhatFollowsIt(t *testing.T) {
+	token := "eyJhbGciOiJSUzI1NiJ9.eyJ" + strings.Repeat("x", 4000) + ".c2lnbmF0dXJl"
+	if got, want := Default().ShortPath("/verify/"+token+"/confirm"), "/verify/[redacted:jwt]/confirm"; got != want {
+		t.Errorf("got %.80s, want %s", got, want)
+	}
+}
+
 func TestALongCredentialKeepsItsMark(t *testing.T) {
-	if got := Default().ShortHeader("Cookie", strings.Repeat("a", 4000)); got != "[redacted:field]" {
+	if got := Default().ShortHeader("Cookie", strings.Repeat("a", 9000)); got != "[redacted:field]" {
 		t.Errorf("got %s, want [redacted:field]", got)
 	}
 }
