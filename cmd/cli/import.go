@@ -23,7 +23,7 @@ func newImport(compile func(*conf.Document) conf.Problems) *cobra.Command {
 		Long: `import reads the configuration of another gateway and writes one for sluice, which passes
 sluice check. Comments in it say, with file and line, what could not be carried over.
 The exit code is 1 when that is a limit, a rejection or a credential. A route whose protection
-is not understood, or which may be internal, requires a credential.`,
+is not understood, or which may be internal, is closed.`,
 		Example: `  sluice config import nginx /etc/nginx/nginx.conf
   sluice config import kong kong.yaml
   sluice config import traefik dynamic.yml`,

@@ -90,7 +90,7 @@ func TestNothingOpensOrVanishes(t *testing.T) {
 			false, map[string]string{"x/a/1": "503"}, nil},
 		"nginx: a private address": {`server { listen 80; location / { proxy_pass http://app; } }
 			server { listen 10.0.0.1:80; server_name ops.test; location / { proxy_pass http://ops; } }`,
-			true, map[string]string{"ops.test/": "401", "x/": "http://app"}, nil},
+			true, map[string]string{"ops.test/": "401 import:review", "x/": "http://app"}, nil},
 		"nginx: a port that one server shares": {`server { listen 80; listen 9000; location / { proxy_pass http://app; } }
 			server { listen 9000; server_name ops.test; location / { proxy_pass http://ops; } }`,
 			false, map[string]string{"ops.test/": "http://app"}, []string{"--port 9000"}},

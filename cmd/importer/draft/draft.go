@@ -62,7 +62,7 @@ type Element[T any] struct {
 	// Incomplete is Off for a route whose conditions are known: its requests get 503, and no other route.
 	Incomplete bool
 	// Vague is set when the source has conditions that sluice has not, so that only some of the requests are meant.
-	// For a listener, it says that the address is only an example.
+	// For a listener, it says that the address is only an example, or must not be served.
 	Vague bool
 	// Closed is set when a route requires a credential in place of a protection that is not carried over.
 	Closed bool

@@ -15,8 +15,15 @@ const NotChecked = "sluice does not check this"
 const NotKnown = "this is not known to sluice, and may reject callers"
 
 // Close makes a route require a credential, because a part of the source that is not carried over may protect it.
+// If the reason ends with [Exposed], no credential opens the route, not even one that is configured later.
 func Close(e *Route, from Source, why string) {
 	e.Value.Auth, e.Closed = "required", true
+	if strings.HasSuffix(why, Exposed) {
+		Add(&e.Value.Require, reviewed)
+		e.Warn(from, why+", so the route requires a permission that nobody has; if it is internal, give it a "+
+			"configuration of its own; if it is public, delete require, and write auth: none unless it had a credential")
+		return
+	}
 	e.Warn(from, why+", so the route requires a token or an API key; see auth")
 }
 

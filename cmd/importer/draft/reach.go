@@ -42,24 +42,16 @@ func ReachOf(host string) Reach {
 }
 
 // Exposes reports whether one of the listeners may reach further than all on which the source had a route. Both lists
-// have the hosts of addresses.
+// have the hosts of addresses. Two private ones may be in different networks, and NAT may publish one of them.
 func Exposes(listeners, source []string) bool {
 	return slices.ContainsFunc(listeners, func(listener string) bool {
-		return !slices.ContainsFunc(source, func(host string) bool { return reachesAsFar(host, listener) })
+		covers := func(host string) bool { return ReachOf(host) == Public || strings.EqualFold(host, listener) }
+		return ReachOf(listener) != Loopback && !slices.ContainsFunc(source, covers)
 	})
 }
 
-// reachesAsFar reports whether the host a is sure to reach at least as far as b.
-func reachesAsFar(a, b string) bool {
-	if ReachOf(a) == Unknown {
-		return strings.EqualFold(a, b) || ReachOf(b) == Loopback
-	}
-	return ReachOf(a) >= ReachOf(b)
-}
-
 // Exposed is the reason for closing a route that a listener [Exposes].
-const Exposed = "this may be internal (if it is public, write auth: none; if not, give it a configuration of its " +
-	"own), and sluice serves its routes on every listener"
+const Exposed = "this may be internal, and sluice serves its routes on every listener"
 
 // PublicFirst moves each internal route to the end that would take all requests of a public one. In the source, the
 // two were on different listeners. It takes and returns routes of which the first match wins.

@@ -32,6 +32,7 @@ var hostsByDistance = [][]string{
 // deployment is a gateway with the truth about its addresses, of which its files tell only a part.
 type deployment struct {
 	distance map[string]int // by host
+	shared   bool           // in nginx, the second app also has the host of the first
 	sockets  []listening
 	apps     [][]listening // app N has the host appN.test and the upstream appN; nil stands for all sockets
 }
@@ -63,6 +64,7 @@ func newDeployment(r *rand.Rand) deployment {
 		}
 		d.apps = append(d.apps, own)
 	}
+	d.shared = r.IntN(3) == 0
 	return d
 }
 
@@ -96,6 +98,9 @@ func (d deployment) files() map[string]string {
 		for _, s := range d.socketsOf(i) {
 			servers += "listen " + strings.TrimPrefix(s.host+":"+s.port, ":") + "; "
 		}
+		if d.shared && i == 1 {
+			servers += "server_name app0.test; "
+		}
 		servers += fill("server_name APP.test; location / { proxy_pass http://APP:80; } }\n")
 	}
 	dynamic := "http:\n  routers:\n" + routers + "  services:\n" + services
@@ -108,57 +113,93 @@ func (d deployment) files() map[string]string {
 	}
 }
 
+// admits reports whether the clients of a listener could all connect to s. Each private address is a network of its
+// own, and a firewall may treat each port differently, except for 80 and 443.
+func (d deployment) admits(s, listener listening) bool {
+	onWeb := func(l listening) bool { return l.port == "80" || l.port == "443" }
+	samePort := s.port == listener.port || (onWeb(s) && onWeb(listener))
+	return d.distance[listener.host] == machine || (samePort && (d.distance[s.host] == internet || s.host == listener.host))
+}
+
+// reached reports whether the clients of a listener could all connect to an app.
+func (d deployment) reached(app int, listener listening) bool {
+	return slices.ContainsFunc(d.socketsOf(app), func(s listening) bool { return d.admits(s, listener) })
+}
+
 // judge reads the result as plain YAML, and returns what is wrong with it. warned says that the command exits with 1.
-func (d deployment) judge(text string, warned bool) (faults []string) {
+func (d deployment) judge(format, text string, warned bool) (faults []string) {
 	var result struct {
 		Listeners []struct{ Address string }
 		Services  map[string]struct{ Upstreams []string }
-		Routes    []struct{ Service, Auth string }
+		Routes    []struct {
+			Service, Auth string
+			Host          any
+			Require       []string
+		}
 	}
 	if err := yaml.Unmarshal([]byte(text), &result); err != nil {
 		return []string{err.Error()}
 	}
-	now := machine
-	if len(result.Listeners) == 0 {
-		now = internet // the default is :8080
+	var listeners []listening
+	if len(result.Listeners) == 0 { // the default is on all addresses, in place of those that lack a certificate
+		listeners = []listening{{port: "443"}}
 	}
 	for _, l := range result.Listeners {
-		distance, known := d.distance[l.Address[:strings.LastIndex(l.Address, ":")]]
-		if !known {
+		colon := strings.LastIndex(l.Address, ":")
+		if _, known := d.distance[l.Address[:colon]]; !known {
 			return []string{"the source has no address like " + l.Address}
 		}
-		now = max(now, distance)
+		listeners = append(listeners, listening{host: l.Address[:colon], port: l.Address[colon+1:]})
 	}
 	for _, s := range d.sockets { // the user does what the comments ask for
 		if strings.Contains(text, "write the address of the entry point "+s.name) {
-			now = max(now, d.distance[s.host])
+			listeners = append(listeners, s)
 		}
 	}
+	isNginx := format == "nginx" || format == "port"
+	// nginx keeps a public address for the servers that name it.
+	taken := isNginx && slices.ContainsFunc(d.sockets, func(s listening) bool {
+		return s.port == "80" && d.distance[s.host] == internet && strings.HasPrefix(s.host, "1")
+	})
 	uniform := !slices.ContainsFunc(d.apps, func(own []listening) bool { return !slices.Equal(own, d.apps[0]) })
 	// Files that mention no entry point say nothing about addresses. The result must state its assumption.
 	assumed := uniform && d.apps[0] == nil && strings.Contains(text, "taken to be public")
-	anyClosed := false
+	anyClosed, anyOpen, closedCatchAll := false, false, false
+	closedHosts := ""
 	for app := range d.apps {
-		before := machine
-		for _, s := range d.socketsOf(app) {
-			before = max(before, d.distance[s.host])
-		}
 		open := false
 		for _, r := range result.Routes {
-			if strings.Contains(fmt.Sprint(result.Services[r.Service]), fmt.Sprint("//app", app)) {
-				open = open || r.Auth != "required"
-				anyClosed = anyClosed || r.Auth == "required"
+			switch {
+			case !strings.Contains(fmt.Sprint(result.Services[r.Service]), fmt.Sprint("//app", app)):
+			case r.Auth == "required" && len(r.Require) > 0: // otherwise any customer's key opens it
+				anyClosed = true
+				closedCatchAll = closedCatchAll || r.Host == nil
+				closedHosts += fmt.Sprint(r.Host)
+			default:
+				open = true
 			}
 		}
-		if open && now > before && !assumed {
-			faults = append(faults, fmt.Sprintf("app%d is exposed: its distance was %d, and is %d", app, before, now))
+		anyOpen = anyOpen || open
+		for _, l := range listeners {
+			if open && !assumed && !d.reached(app, l) {
+				faults = append(faults, fmt.Sprintf("app%d is exposed on %s:%s", app, l.host, l.port))
+			}
+		}
+		if isNginx && d.shared && app == 1 && open && strings.Contains(closedHosts, "app0") {
+			faults = append(faults, "a closed app has taken a host of an open one")
 		}
 		onWeb := slices.ContainsFunc(d.socketsOf(app), func(s listening) bool { return s.name == "web" })
-		if !open && onWeb {
+		if !open && onWeb && !taken && format != "port" {
 			faults = append(faults, fmt.Sprintf("app%d was on the public port 80, and is not served", app))
 		}
 	}
-	if warned != anyClosed || (uniform && warned) {
+	if closedCatchAll && anyOpen {
+		faults = append(faults, "a closed app is the default server beside an open one")
+	}
+	withheld := strings.Contains(text, "is not on the entry point") || strings.Contains(text, "do not listen on port")
+	displaced := isNginx && d.shared
+	needless := uniform || (!anyClosed && !withheld && !displaced)
+	if (anyClosed && !warned) || (warned && needless) {
 		faults = append(faults, fmt.Sprintf("warned: %v, closed: %v, same sockets: %v", warned, anyClosed, uniform))
 	}
 	return faults
@@ -172,10 +213,7 @@ func TestNoImportReachesFurther(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			check := func(format, source string, d *draft.Draft, err error) {
 				text := made(t, d, err)
-				faults := deployed.judge(text, len(protection(d)) > 0)
-				if format == "port" { // another port leaves out the servers of port 80
-					faults = slices.DeleteFunc(faults, func(f string) bool { return strings.HasSuffix(f, "not served") })
-				}
+				faults := deployed.judge(format, text, len(protection(d)) > 0)
 				if len(faults) > 0 {
 					t.Errorf("%s: %q\n%s\n%s", format, faults, source, text)
 				}
@@ -213,12 +251,14 @@ func TestInternalRoutesBesidePublicOnes(t *testing.T) {
 		return text
 	}
 	const (
-		two   = `web: {address: "192.0.2.1:80"}, in: {address: "10.0.0.1:80"}`
-		a     = `rule: "Host('a.test')", entryPoints: `
-		b     = `rule: "Host('b.test')", entryPoints: `
-		below = `rule: "Host('a.test') && PathPrefix('/admin/')", entryPoints: `
-		pass  = "location / { proxy_pass http://app; } }\n"
-		open  = "http://app"
+		two    = `web: {address: "192.0.2.1:80"}, in: {address: "10.0.0.1:80"}`
+		a      = `rule: "Host('a.test')", entryPoints: `
+		b      = `rule: "Host('b.test')", entryPoints: `
+		below  = `rule: "Host('a.test') && PathPrefix('/admin/')", entryPoints: `
+		pass   = "location / { proxy_pass http://app; } }\n"
+		open   = "http://app"
+		closed = "401 import:review"
+		ops    = "location / { proxy_pass http://ops; } }\n"
 	)
 	for name, c := range map[string]struct {
 		text    string
@@ -226,25 +266,42 @@ func TestInternalRoutesBesidePublicOnes(t *testing.T) {
 		warned  bool
 		leftOut int
 	}{
-		"a path of a public host":  {traefik(two, below+"[in]", a+"[web]", b+"[web]"), "401", open, true, 0},
+		"a path of a public host":  {traefik(two, below+"[in]", a+"[web]", b+"[web]"), closed, open, true, 0},
 		"one rule on both sides":   {traefik(two, a+"[in]", a+"[web], middlewares: [lan]"), "403", "404", true, 0},
-		"an internal catch-all":    {traefik(two, `rule: "PathPrefix('/')", priority: 99, entryPoints: [in]`, b+"[web]"), "401", open, true, 0},
-		"unknown addresses":        {traefik("", a+"[in]", b+"[out]"), "401", "401", true, 0},
-		"unknown beside all":       {traefik("", a+"[in]", b+"[]"), "401", open, true, 0},
+		"an internal catch-all":    {traefik(two, `rule: "PathPrefix('/')", priority: 99, entryPoints: [in]`, b+"[web]"), closed, open, true, 0},
+		"unknown addresses":        {traefik("", a+"[in]", b+"[out]"), closed, closed, true, 0},
+		"unknown beside all":       {traefik("", a+"[in]", b+"[]"), closed, open, true, 0},
 		"unknown beside web":       {traefik("", a+"[in]", b+"[web]"), "404", open, false, 1},
 		"web and websecure":        {traefik("", a+"[websecure]", a+"[web], middlewares: [up]", b+"[web]"), open, open, false, 0},
-		"the ports of a container": {traefik(`x: {address: ":8000"}, y: {address: ":8443"}`, b+"[]", a+"[y]"), open, open, false, 0},
-		"another port":             {traefik(`x: {address: ":8080"}, y: {address: ":9000"}`, b+"[]", a+"[y]"), "401", open, true, 0},
+		"the ports of a container": {traefik(`web: {address: ":8000"}, websecure: {address: ":8443"}`, b+"[]", a+"[websecure]"), open, open, false, 0},
+		"another port":             {traefik(`x: {address: ":8080"}, y: {address: ":9000"}`, b+"[]", a+"[y]"), closed, open, true, 0},
+		"a usual name":             {traefik(`web: {address: ":8000"}, in: {address: ":8080"}`, a+"[in]", b+"[web]"), "404", open, false, 1},
+		"no usual name":            {traefik(`out: {address: ":8000"}, in: {address: ":8080"}`, a+"[in]", b+"[out]"), closed, closed, true, 0},
+		"two private networks": {traefik(`web: {address: "10.0.0.5:80"}, in: {address: "100.64.0.5:80"}`, a+"[in]", b+"[web]"),
+			closed, closed, true, 0},
+		"a port that one lacks": {traefik(`out: {address: ":81"}`, a+"[web]", b+"[web, out]"), open, open, true, 0},
+		"a port for metrics": {traefik(`web: {address: "10.0.0.5:80"}, metrics: {address: ":8082"}`, a+"[web]", b+"[]"),
+			open, open, false, 0},
+		"nginx: one name on both sides": {"server { listen 10.0.0.1:80 default_server; server_name a.test; " + ops +
+			"server { server_name a.test; " + pass, open, open, true, 0},
+		"nginx: one name, and TLS inside": {"server { listen 10.0.0.1:443 ssl; server_name a.test; " + ops +
+			"server { server_name a.test; " + pass, open, open, true, 0},
+		"nginx: a named public address": {"server { server_name a.test; " + ops + "server { listen 192.0.2.1:80; " + pass,
+			closed, open, true, 0},
+		"nginx: a named address of IPv6": {"server { server_name a.test; " + pass +
+			"server { listen 80; listen [2001:db8::1]:80; " + pass, open, open, false, 0},
+		"nginx: port 80 only redirects": {"server { return 301 https://$host$request_uri; } " +
+			"server { listen 100.64.0.5:443 ssl; " + pass, open, open, false, 0},
 		"a public redirect": {traefik("", a+"[in], tls: {}", a+"[web], middlewares: [up]", b+"[web, websecure]"),
-			"401", open, true, 1},
+			closed, open, true, 1},
 		"a redirecting entry point": {traefik(`web: {address: ":80", http: {redirections: {entryPoint: {to: out}}}}, `+
-			`out: {address: "192.0.2.1:443"}, in: {address: "10.0.0.1:443"}`, a+"[web, in]", b+"[out]"), "401", open, true, 0},
+			`out: {address: "192.0.2.1:443"}, in: {address: "10.0.0.1:443"}`, a+"[web, in]", b+"[out]"), closed, open, true, 0},
 		"nginx: a public redirect": {"server { listen 80; listen 443 ssl; " + pass + "server { listen 80; listen 10.0.0.1:443 ssl; " +
-			"server_name a.test; if ($scheme = http) { return 301 https://$host$request_uri; } " + pass, "401", open, true, 0},
+			"server_name a.test; if ($scheme = http) { return 301 https://$host$request_uri; } " + pass, closed, open, true, 0},
 		"nginx: a test of the port": {"server { listen 127.0.0.1:9000; listen 80; " +
 			"location /admin/ { if ($server_port != 9000) { return 403; } proxy_pass http://app; } " + pass, "403", open, false, 0},
 		"nginx: an unknown port": {"server { " + pass + "server { listen 10.0.0.1:${IMPORT_TEST_PORT}; server_name a.test; " + pass,
-			"401", open, true, 0},
+			closed, open, true, 0},
 		"nginx: another port": {"server { " + pass + "server { listen 9000; location /a/ { return 204; } " + pass, open, open, false, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -256,5 +313,20 @@ func TestInternalRoutesBesidePublicOnes(t *testing.T) {
 				t.Errorf("got %swant %sfrom\n%s", got, want, text)
 			}
 		})
+	}
+}
+
+func TestAPortThatComposePublishesPrivatelyIsAProtection(t *testing.T) {
+	for port, want := range map[string]bool{
+		`"127.0.0.1:80:80"`: true, `"[::1]:8000:80/tcp"`: true, `"10.0.0.5:79-81:79-81"`: true, `"127.0.0.1::80"`: true,
+		`{host_ip: 100.64.0.5, target: 80}`: true, `"${IMPORT_TEST_IP:-127.0.0.1}:80:80"`: true,
+		`"80:80"`: false, `"0.0.0.0:80:80"`: false, `"[::]:80:80"`: false, `"127.0.0.1:8080:8080"`: false,
+		`{target: 80}`: false, `"${IMPORT_TEST_PORT:-80}:80"`: false,
+	} {
+		d, err := imported(t, composeApp+"  traefik: {command: \"--entrypoints.web.address=:80\", ports: ["+port+"]}\n")
+		text := made(t, d, err)
+		if got := len(protection(d)) > 0; got != want {
+			t.Errorf("%s: warned: %v, want %v\n%s", port, got, want, text)
+		}
 	}
 }

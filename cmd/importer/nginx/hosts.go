@@ -26,7 +26,7 @@ func (m *migration) routes(servers []*server, config crossplane.Directives) {
 		m.prepare(s)
 		hosts = append(hosts, s.hosts...)
 	}
-	secure, plain := newTable(servers, true), newTable(servers, false)
+	secure, plain := m.newTable(servers, true), m.newTable(servers, false)
 	for _, s := range servers {
 		inherit(s, plain, secure)
 	}
@@ -102,6 +102,8 @@ func (m *migration) site(withTLS, without table, host string) site {
 	upgrades := slices.ContainsFunc(http, func(e *draft.Route) bool { return e.Value.HTTPSOnly })
 	switch {
 	case plainOnly || upgrades:
+	case secure.exposed && plain != nil && !plain.exposed && plain.forwards() && plainNamed == secureNamed:
+		plainOnly = m.prefer(secure, plain) == plain
 	case !secureNamed:
 		// With TLS, the host only reaches the default server, which may be meant for other hosts.
 		serves := slices.ContainsFunc(http, func(e *draft.Route) bool { return e.Value.Service != "" })
@@ -122,23 +124,39 @@ type table struct {
 	otherwise *server
 }
 
-func newTable(servers []*server, secure bool) table {
+func (m *migration) newTable(servers []*server, secure bool) table {
 	t := table{named: map[string]*server{}}
-	var first *server
+	var defaults, others []*server
 	for _, s := range servers {
 		if s.port(secure) == "" {
 			continue
 		}
-		first = cmp.Or(first, s)
 		if slices.ContainsFunc(s.sockets, func(sock socket) bool { return sock.tls == secure && sock.isDefault }) {
-			t.otherwise = cmp.Or(t.otherwise, s)
+			defaults = append(defaults, s)
+		} else {
+			others = append(others, s)
 		}
 		for _, name := range s.hosts {
-			t.named[name] = cmp.Or(t.named[name], s)
+			t.named[name] = m.prefer(t.named[name], s)
 		}
 	}
-	t.otherwise = cmp.Or(t.otherwise, first)
+	for _, s := range slices.Concat(defaults, others) {
+		t.otherwise = m.prefer(t.otherwise, s)
+	}
 	return t
+}
+
+// prefer chooses between two servers for the same requests. The first, which may be nil, wins unless only it is
+// exposed: whoever opened its routes would publish an internal service in place of the public one.
+func (m *migration) prefer(first, second *server) *server {
+	if first == nil || !first.exposed || second.exposed {
+		return cmp.Or(first, second)
+	}
+	if first.forwards() {
+		m.draft.Warn(source(first.block), draft.Exposed+", so a public server gets the hosts that both would serve; "+
+			"give this one a configuration of its own")
+	}
+	return second
 }
 
 // find returns the server that nginx takes for a host, or nil. named is false when that is the default one.

@@ -22,6 +22,7 @@ type server struct {
 	sockets []socket
 	hosts   []string // patterns for the names
 	unnamed bool     // there is none for some of them
+	exposed bool     // the listeners may serve it to more clients than its sockets did
 
 	locations locations
 	entries   []entry
@@ -54,6 +55,7 @@ func (s *server) plainlyNamed() bool {
 type socket struct {
 	host, port string
 	tls, proxy bool
+	ipv6       bool
 	isDefault  bool // default_server
 }
 
@@ -106,6 +108,7 @@ func parseListen(args []string) (s socket, ok bool) {
 	}
 	s.port = "80"
 	address := args[0]
+	s.ipv6 = strings.HasPrefix(address, "[")
 	if _, err := strconv.Atoi(address); err == nil {
 		s.port = address
 	} else if host, port, err := net.SplitHostPort(address); err == nil {
@@ -187,19 +190,23 @@ func (m *migration) confine(servers []*server, groups []string) {
 			secure[sock.port] = secure[sock.port] || sock.tls
 		}
 	}
+	onWeb := slices.Contains(groups, web)
+	forwarding := slices.DeleteFunc(slices.Clone(servers), func(s *server) bool { return !s.forwards() })
 	for _, s := range servers {
 		var kept []socket
 		for _, sock := range s.sockets {
-			if slices.Contains(groups, web) || slices.Contains(groups, sock.group()) || allIn(servers, sock.group()) {
+			harmless := onWeb && (draft.ReachOf(sock.host) == draft.Loopback || allIn(forwarding, sock.group()))
+			if harmless || slices.Contains(groups, sock.group()) || allIn(servers, sock.group()) {
 				kept = append(kept, sock)
 				continue
 			}
-			m.draft.Note(source(s.block), "other servers do not listen on port "+sock.port+
-				", and routes are served on every listener; import it with --port")
+			why := "other servers do not listen on port " + sock.port +
+				", and routes are served on every listener; import it with --port"
+			m.draft.Remark(draft.Remark{Source: source(s.block), Why: why, Protects: onWeb})
 		}
 		s.sockets = kept
 	}
-	var listeners []socket
+	var listeners, forHTTPS []socket // the second are those that may serve a route with https_only
 	for _, s := range servers {
 		// Conditions on $server_port see the first socket, so that must not be an internal one.
 		slices.SortStableFunc(s.sockets, func(a, b socket) int {
@@ -208,17 +215,53 @@ func (m *migration) confine(servers []*server, groups []string) {
 		for i := range s.sockets { // one ssl is enough for a port
 			s.sockets[i].tls = secure[s.sockets[i].port]
 			draft.Add(&listeners, s.sockets[i])
+			if s.sockets[i].tls || s.forwards() || s.scope.one("set_real_ip_from") != nil {
+				draft.Add(&forHTTPS, s.sockets[i])
+			}
 		}
 	}
 	for _, s := range servers {
-		if s.exposedBy(listeners) {
-			s.addUnsupportedGuard(s.scope.one("listen"), draft.Exposed)
+		if s.port(false) == "" {
+			s.exposed = s.exposedBy(forHTTPS)
+		} else {
+			s.exposed = s.exposedBy(listeners)
+		}
+		if s.exposed {
+			s.addUnsupportedGuard(cmp.Or(s.scope.one("listen"), s.block), draft.Exposed)
 		}
 	}
 }
 
+// forwards reports whether the server passes requests to a service.
+func (s *server) forwards() bool {
+	return slices.ContainsFunc(flat(s.block.Block), func(d *crossplane.Directive) bool {
+		return strings.HasSuffix(d.Directive, "_pass")
+	})
+}
+
+// namesPublic reports whether the socket has one public address, and not all addresses.
+func (s socket) namesPublic() bool { return s.host != "" && draft.ReachOf(s.host) == draft.Public }
+
+// keptFrom reports whether the listener takes a public address from a server that names none. On an address that some
+// servers name, nginx serves only those.
+func (s *server) keptFrom(listener socket) bool {
+	samePort := func(sock socket) bool { return sock.port == listener.port && sock.ipv6 == listener.ipv6 }
+	return listener.namesPublic() && slices.ContainsFunc(s.sockets, samePort) &&
+		!slices.ContainsFunc(s.sockets, socket.namesPublic)
+}
+
+// lacks reports whether the listener reaches further than the server's sockets in its group of ports.
+func (s *server) lacks(listener socket) bool {
+	alike := slices.DeleteFunc(slices.Clone(s.sockets), func(sock socket) bool { return sock.group() != listener.group() })
+	hosts, _ := hostsOf(alike)
+	return draft.Exposes([]string{listener.host}, hosts)
+}
+
 // exposedBy reports whether the listeners may serve the server to more clients than its own sockets did.
 func (s *server) exposedBy(listeners []socket) bool {
+	if slices.ContainsFunc(listeners, s.keptFrom) || (s.forwards() && slices.ContainsFunc(listeners, s.lacks)) {
+		return true
+	}
 	all, allSecure := hostsOf(listeners)
 	own, ownSecure := hostsOf(s.sockets)
 	// Its public socket may only redirect to an internal one with TLS.

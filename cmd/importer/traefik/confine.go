@@ -19,10 +19,22 @@ func (p *entryPoint) host() string {
 	return host
 }
 
-// forWeb reports whether the entry point has a name or a port of the web, also as containers without privileges have.
-func (p *entryPoint) forWeb() bool {
+func (p *entryPoint) port() string {
 	_, port, _ := net.SplitHostPort(p.address) // "" if it is unknown
-	return p.site() || usual[p.name] != "" || slices.Contains([]string{"8000", "8080", "8443"}, port)
+	return port
+}
+
+// forWeb reports whether the entry point has a name or a port of the web.
+func (p *entryPoint) forWeb() bool { return p.site() || usual[p.name] != "" }
+
+// exposes reports whether the entry point may have clients that none of a router's own has. A firewall, or the ports
+// that a container publishes, may keep clients from another port.
+func (p *entryPoint) exposes(own []*entryPoint) bool {
+	alike := slices.DeleteFunc(slices.Clone(own), func(other *entryPoint) bool {
+		oneSite := p.forWeb() && other.forWeb()
+		return !oneSite && p.port() != other.port()
+	})
+	return draft.Exposes([]string{p.host()}, hostsOf(alike))
 }
 
 // onlyRedirects reports whether no request on the entry point comes to a router.
@@ -40,29 +52,28 @@ func hostsOf(points []*entryPoint) (hosts []string) {
 // isBuiltIn reports whether a router leads to Traefik itself, such as to its dashboard.
 func isBuiltIn(r draft.Value) bool { return strings.HasSuffix(r.Get("service").Text(), "@internal") }
 
-// exposed returns the routers that the listeners may serve to more clients than their entry points did.
-func (m *migration) exposed(routers []draft.Value) map[draft.Source]draft.Value {
+// confine returns the routers that the main entry points may serve to more clients than their own did. It marks each
+// other entry point that would do so for one of the remaining routers.
+func (m *migration) confine(routers []draft.Value) map[draft.Source]draft.Value {
 	listeners := m.pointsWhere(func(p *entryPoint) bool { return (p.used || p.redirects) && !p.onlyRedirects() })
 	// Without the static configuration, a router that names no entry point may have one that no router names.
 	everywhere := func(r draft.Value) bool { return len(r.Get("entryPoints").Texts()) == 0 && !isBuiltIn(r) }
 	unseen := !m.root.Get("entryPoints").Exists() && slices.ContainsFunc(routers, everywhere)
-	publicWeb := slices.ContainsFunc(listeners, func(p *entryPoint) bool {
-		return p.forWeb() && draft.ReachOf(p.host()) == draft.Public
-	})
 	found := map[draft.Source]draft.Value{}
 	for _, r := range routers {
 		own := m.pointsOf(r)
 		if serving := slices.DeleteFunc(slices.Clone(own), (*entryPoint).onlyRedirects); len(serving) > 0 {
 			own = serving
 		}
-		hosts := hostsOf(listeners)
-		if unseen && !everywhere(r) {
-			hosts = append(hosts, "")
-		}
-		// A firewall, or the ports that a container publishes, may keep clients from another port.
-		otherPort := publicWeb && !slices.ContainsFunc(own, (*entryPoint).forWeb)
-		if otherPort || !m.isMain(r) || draft.Exposes(hosts, hostsOf(own)) {
+		lacked := slices.DeleteFunc(slices.Clone(listeners), func(p *entryPoint) bool { return !p.exposes(own) })
+		lacksMain := slices.ContainsFunc(lacked, func(p *entryPoint) bool { return slices.Contains(m.main, p) })
+		lacksUnseen := unseen && !everywhere(r) && draft.Exposes([]string{""}, hostsOf(own))
+		if lacksMain || lacksUnseen || !m.isMain(r) {
 			found[r.Source()] = r
+		} else if !isBuiltIn(r) {
+			for _, p := range lacked {
+				p.lackedBy = r
+			}
 		}
 	}
 	return found
@@ -70,7 +81,7 @@ func (m *migration) exposed(routers []draft.Value) map[draft.Source]draft.Value 
 
 // confinedRoutes returns the routes for all listeners, with those closed that may be internal. The first match wins.
 func (m *migration) confinedRoutes(routers []draft.Value) []*draft.Route {
-	exposed := m.exposed(routers)
+	exposed := m.confine(routers)
 	internal := func(e *draft.Route) bool { return exposed[e.From].Exists() }
 	secure := m.draft.Guard(draft.PublicFirst(m.secure, internal))
 	plain := m.draft.Guard(draft.PublicFirst(m.plain, internal))
@@ -84,7 +95,7 @@ func (m *migration) confinedRoutes(routers []draft.Value) []*draft.Route {
 		case internal(e):
 			m.closeExposed(e, exposed[e.From])
 		case m.upgrading[e.From] && e.Value.Service != "" && overlapsAny(e, withheld):
-			draft.Close(e, e.From, "this only redirected to HTTPS, where its router may be internal")
+			draft.Close(e, e.From, "this only redirected to HTTPS, where "+draft.Exposed)
 		}
 	}
 	return routes

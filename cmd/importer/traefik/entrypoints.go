@@ -16,9 +16,11 @@ type entryPoint struct {
 	address    string
 	trustedIPs []string
 	tls        bool
-	redirects  bool // to HTTPS, for all routers
-	isDefault  bool // routers that name no entry point have this one
-	used       bool // a router is served on it
+	redirects  bool        // to HTTPS, for all routers
+	isDefault  bool        // routers that name no entry point have this one
+	used       bool        // a router is served on it
+	named      bool        // such a router names it
+	lackedBy   draft.Value // an open router that must not be served on it
 
 	middlewares, options draft.Value // for all of its routers
 }
@@ -27,8 +29,7 @@ type entryPoint struct {
 // configuration, which may be another file.
 var usual = map[string]string{"web": ":80", "http": ":80", "websecure": ":443", "https": ":443", "web-secure": ":443"}
 
-// entryPoints finds the entry points that routers use. Those of the web are one site; otherwise those of the first
-// router are. If their addresses are unknown, nothing says which router is public, so all are carried over.
+// entryPoints finds the entry points that routers use.
 func (m *migration) entryPoints(routers []draft.Value) {
 	m.points = map[string]*entryPoint{}
 	static := m.root.Get("entryPoints")
@@ -49,20 +50,28 @@ func (m *migration) entryPoints(routers []draft.Value) {
 	if len(m.points) == 0 {
 		add("web")
 	}
-	m.main = m.pointsWhere((*entryPoint).site)
-	if len(m.main) == 0 {
-		m.main = m.pointsOf(routers[0])
+	m.main = m.mainPoints(routers)
+}
+
+// mainPoints returns the entry points whose routers are carried over: those with a port of the web, or else those
+// with a usual name. Otherwise nothing says which router is public, so all are carried over.
+func (m *migration) mainPoints(routers []draft.Value) []*entryPoint {
+	if sites := m.pointsWhere((*entryPoint).site); len(sites) > 0 {
+		return sites
 	}
-	applications := slices.DeleteFunc(slices.Clone(routers), isBuiltIn)
-	if len(applications) == 0 || !slices.ContainsFunc(m.main, (*entryPoint).unknown) {
-		return
-	}
-	m.main = nil
-	for _, r := range applications {
+	var all []*entryPoint
+	for _, r := range slices.DeleteFunc(slices.Clone(routers), isBuiltIn) {
 		for _, p := range m.pointsOf(r) {
-			draft.Add(&m.main, p)
+			draft.Add(&all, p)
 		}
 	}
+	if slices.ContainsFunc(all, (*entryPoint).forWeb) {
+		return m.pointsWhere((*entryPoint).forWeb)
+	}
+	if len(all) == 0 {
+		return m.pointsOf(routers[0])
+	}
+	return all
 }
 
 // entryPoint returns the entry point with these static settings, which may be absent.
@@ -149,6 +158,7 @@ func (m *migration) reach(r draft.Value, e *draft.Route) (secure, plain []*entry
 	for _, p := range points {
 		if !e.Off {
 			p.used = true
+			p.named = p.named || len(r.Get("entryPoints").Texts()) > 0
 			// The static configuration, which says whether an entry point has TLS, may be missing.
 			looksSecure := !p.redirects && strings.Contains(p.name, "secure")
 			if tls && (len(points) == 1 || looksSecure) {
@@ -171,15 +181,26 @@ func (m *migration) reach(r draft.Value, e *draft.Route) (secure, plain []*entry
 // listeners makes the listeners for the entry points that are used.
 func (m *migration) listeners() {
 	certificates := m.certificates()
+	published := m.root.Get(privatePorts)
+	published.Done()
 	for _, p := range m.pointsWhere(func(p *entryPoint) bool { return p.used || p.redirects }) {
-		e := &draft.Element[conf.Listener]{Value: conf.Listener{Address: p.address}}
-		if p.unknown() {
-			e.Off = true
-			e.Vague = true
-			e.Value.Address = ":8080"
+		e := &draft.Element[conf.Listener]{Value: conf.Listener{Address: cmp.Or(p.address, ":8080")}}
+		e.Off = p.unknown() || p.lackedBy.Exists()
+		e.Vague = e.Off
+		switch {
+		case p.lackedBy.Exists():
+			why := "the router " + p.lackedBy.Key() + " is not on the entry point " + p.name + ", but sluice serves " +
+				"its routes on every listener; add this one only if its clients may reach all routes"
+			// One that nobody has chosen for a router is mostly for metrics or TCP.
+			e.Remark(draft.Remark{Why: why, Protects: p.named || p.isDefault || p.forWeb()})
+		case p.unknown():
 			e.Remark(draft.Remark{Why: "write the address of the entry point " + p.name + elsewhere})
-		} else if !m.root.Get("entryPoints").Get(p.name).Get("address").Exists() {
+		case !m.root.Get("entryPoints").Get(p.name).Get("address").Exists():
 			e.Heading = "the files have no address for " + p.name + ", so it is taken to be public"
+		}
+		if host := published.Get(p.port()); host.Exists() && !e.Off && !p.onlyRedirects() {
+			e.Warn(host.Source(), "Compose published this port only on "+host.Text()+
+				"; publish it in the same way, or write that address here")
 		}
 		switch {
 		case p.tls:

@@ -103,6 +103,34 @@ func (c *compose) static(container draft.Value) {
 	isTraefik := len(omitted) < len(settings) || traefikImage.MatchString(container.Get("image").Text())
 	if isTraefik {
 		c.remarks = append(c.remarks, omitted...)
+		for _, p := range container.Get("ports").List() {
+			c.addPrivatePorts(p)
+		}
+	}
+}
+
+// privatePorts is a section of the tree that Traefik has not. For each port of its container that is published on an
+// address that may not be public, it has that address.
+const privatePorts = "ports"
+
+// portWithHost matches an entry of ports such as 127.0.0.1:8080:80, with the host and the container's side as groups.
+var portWithHost = regexp.MustCompile(`^\[?(.+?)\]?:[^:]*:([^:/]+)(?:/tcp)?$`)
+
+// addPrivatePorts adds an entry of ports to [privatePorts], if it belongs there.
+func (c *compose) addPrivatePorts(p draft.Value) {
+	text := cmp.Or(p.Text(), p.Get("host_ip").Text()+"::"+p.Get("target").Text())
+	if !portWithHost.MatchString(reference.ReplaceAllString(text, "0")) {
+		return // its variables need no remark
+	}
+	match := portWithHost.FindStringSubmatch(c.values.Expand(text))
+	if match == nil || draft.ReachOf(match[1]) == draft.Public {
+		return
+	}
+	from, to, _ := strings.Cut(match[2], "-")
+	first, _ := strconv.ParseUint(from, 10, 16) // or 0, which no listener has
+	last, _ := strconv.ParseUint(to, 10, 16)
+	for port := first; port <= max(first, last); port++ {
+		set(c.tree, []string{privatePorts, strconv.FormatUint(port, 10)}, match[1], p.Source().Line)
 	}
 }
 
