@@ -99,7 +99,7 @@ func TestKeysAreReadFromTheFilesOfOtherGateways(t *testing.T) {
 
 func TestAColumnThatEndsKeysFirstAsksToDeleteTheirRows(t *testing.T) {
 	cells := map[string]string{"is_active": "f", "enable": "0", "Zustand": "suspended", "": "deleted", "exp": "1600000000",
-		"archived": "t", "ended": "01/02/20", "cancelled_on": "Jan 5, 2020"}
+		"archived": "t", "ended": "01/02/20", "cancelled_on": `"Jan 5, 2020"`}
 	for title := range strings.FieldsSeq(`revoked_at disabled_at expired_on deleted_at deactivatedAt banned_at locked_at
 		archived_at cancelled_at removed_at retired_at terminated_at discarded_at ends_at endDate not_after closed_at`) {
 		cells[title] = "2020-11-02 10:00:00+00"

@@ -48,9 +48,13 @@ func newDeployment(r *rand.Rand) deployment {
 			d.distance[host] = distance
 		}
 	}
+	behindNAT := r.IntN(4) == 0
 	for i := range 1 + r.IntN(4) {
 		host := pick(r, pick(r, hostsByDistance...)...)
 		host = pick(r, host, host, host, pick(r, "one.example", "two.example"))
+		if behindNAT {
+			host = pick(r, hostsByDistance[network]...)
+		}
 		s := listening{fmt.Sprint("point", i), host, pick(r, "80", "80", "443", "8080", "9000")}
 		if i == 0 && r.IntN(4) == 0 {
 			s = listening{"web", "", "80"}
