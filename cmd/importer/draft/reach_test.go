@@ -294,6 +294,8 @@ func TestInternalRoutesBesidePublicOnes(t *testing.T) {
 			closed, open, true, 0},
 		"nginx: a named address of IPv6": {"server { server_name a.test; " + pass +
 			"server { listen 80; listen [2001:db8::1]:80; " + pass, open, open, false, 0},
+		"nginx: a second port in two networks": {"server { listen 80; listen 10.0.0.1:9000; server_name a.test; " + pass +
+			"server { listen 80; listen 100.64.0.1:9000; " + pass, open, open, true, 0},
 		"nginx: port 80 only redirects": {"server { return 301 https://$host$request_uri; } " +
 			"server { listen 100.64.0.5:443 ssl; " + pass, open, open, false, 0},
 		"a public redirect": {traefik("", a+"[in], tls: {}", a+"[web], middlewares: [up]", b+"[web, websecure]"),

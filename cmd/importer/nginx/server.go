@@ -185,23 +185,30 @@ func (m *migration) together(port string) (kept []*server, err error) {
 // confine sees to it that no server can be reached from further away than before.
 func (m *migration) confine(servers []*server, groups []string) {
 	secure := map[string]bool{}
+	var all []socket
 	for _, s := range servers {
 		for _, sock := range s.sockets {
 			secure[sock.port] = secure[sock.port] || sock.tls
+			draft.Add(&all, sock)
+		}
+	}
+	lacked := map[string]bool{} // by group
+	for _, sock := range all {
+		if slices.ContainsFunc(servers, func(s *server) bool { return s.lacks(sock) && s.forwards() }) {
+			lacked[sock.group()] = true
 		}
 	}
 	onWeb := slices.Contains(groups, web)
-	forwarding := slices.DeleteFunc(slices.Clone(servers), func(s *server) bool { return !s.forwards() })
 	for _, s := range servers {
 		var kept []socket
 		for _, sock := range s.sockets {
-			harmless := onWeb && (draft.ReachOf(sock.host) == draft.Loopback || allIn(forwarding, sock.group()))
-			if harmless || slices.Contains(groups, sock.group()) || allIn(servers, sock.group()) {
+			shared := !lacked[sock.group()] && (onWeb || allIn(servers, sock.group()))
+			if shared || slices.Contains(groups, sock.group()) {
 				kept = append(kept, sock)
 				continue
 			}
 			why := "other servers do not listen on port " + sock.port +
-				", and routes are served on every listener; import it with --port"
+				", or not on its addresses, and routes are served on every listener; import it with --port"
 			m.draft.Remark(draft.Remark{Source: source(s.block), Why: why, Protects: onWeb})
 		}
 		s.sockets = kept
@@ -254,7 +261,7 @@ func (s *server) keptFrom(listener socket) bool {
 func (s *server) lacks(listener socket) bool {
 	alike := slices.DeleteFunc(slices.Clone(s.sockets), func(sock socket) bool { return sock.group() != listener.group() })
 	hosts, _ := hostsOf(alike)
-	return draft.Exposes([]string{listener.host}, hosts)
+	return s.keptFrom(listener) || draft.Exposes([]string{listener.host}, hosts)
 }
 
 // exposedBy reports whether the listeners may serve the server to more clients than its own sockets did.
