@@ -142,12 +142,12 @@ var (
 	restrictingTitle = regexp.MustCompile(`(?i)expir|valid|until|ttl|activ|abled|revo[kc]|block|suspend|delet|status|` +
 		`scope|permi|role|group|acl|allow|deny|whitelist|restrict|limit|quota|route|path|method|origin|cidr|network|` +
 		`(^|[^a-z])(ips?|state)([^a-z]|$)|^\s*ad+res`)
-	// endingTitle also matches harmless titles such as end_user, so it counts only for a date or an endingValue.
+	// endingTitle matches titles that say that a key has ended, unless they are a harmlessTitle.
 	endingTitle = regexp.MustCompile(`(?i)(en|dis)able|banned|locked|archiv|cancel|remov|retir|terminated|withdraw|` +
 		`discard|destroy|trash|paused|frozen|compromis|leaked|not.?after|` +
 		`(^|[^a-z])(exp|(end(s|ed)?|closed)(at|on|date|time)?)([^a-z]|$)`)
-	// endingValue matches a number, a short switch, and a date that may have two readings.
-	endingValue = regexp.MustCompile(`(?i)^(-?\d+(\.\d+)?|[tfynx]|on|off|\d{1,4}[-/.](\d\d?|[a-z]{3})[-/.]\d.*)$`)
+	harmlessTitle = regexp.MustCompile(`(?i)^(end.?(user|customer|point)(.?(id|name|email))?|(front|back).?end)$|` +
+		`(url|policy)$`)
 	switchValue = regexp.MustCompile(`(?i)^(true|false|yes|no|(in)?active|(en|dis)abled|revoked|expired|b?locked|` +
 		`deactivated|suspended|deleted|removed|banned|archived|cancell?ed|retired|terminated|paused|invalid)$`)
 )
@@ -158,7 +158,7 @@ func mayRestrict(title, value string) bool {
 	at, notTime := timetext.Parse(timetext.YearFirst(value))
 	_, notNetwork := netset.Parse(append(listInCell(value), "")[0])
 	inFuture := notTime == nil && at.After(time.Now())
-	ends := endingTitle.MatchString(title) && (notTime == nil || endingValue.MatchString(value))
+	ends := endingTitle.MatchString(title) && !harmlessTitle.MatchString(title)
 	return ends || restrictingTitle.MatchString(title) || switchValue.MatchString(value) || notNetwork == nil || inFuture
 }
 

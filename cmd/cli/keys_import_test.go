@@ -99,7 +99,7 @@ func TestKeysAreReadFromTheFilesOfOtherGateways(t *testing.T) {
 
 func TestAColumnThatEndsKeysFirstAsksToDeleteTheirRows(t *testing.T) {
 	cells := map[string]string{"is_active": "f", "enable": "0", "Zustand": "suspended", "": "deleted", "exp": "1600000000",
-		"archived": "t", "ended": "01/02/20", "cancelled_on": `"Jan 5, 2020"`}
+		"archived": "t", "ended": "01/02/20", "cancelled_on": `"Jan 5, 2020"`, "archived_by": "bob", "locked": "checked"}
 	for title := range strings.FieldsSeq(`revoked_at disabled_at expired_on deleted_at deactivatedAt banned_at locked_at
 		archived_at cancelled_at removed_at retired_at terminated_at discarded_at ends_at endDate not_after closed_at`) {
 		cells[title] = "2020-11-02 10:00:00+00"
@@ -111,7 +111,7 @@ func TestAColumnThatEndsKeysFirstAsksToDeleteTheirRows(t *testing.T) {
 			t.Errorf("%s=%s: %v, want the advice to delete rows before that to ignore the column", title, value, err)
 		}
 	}
-	harmless := map[string]string{"end_user": "bob", "front_end": "react", "cancel_url": "https://a.test/1",
+	harmless := map[string]string{"end_user": "42", "front_end": "react", "cancel_url": "https://a.test/1",
 		"cancellation_policy": "30 days", "end_user_id": "123e4567-e89b-12d3-a456-426614174000"}
 	for title := range strings.FieldsSeq("created_at last_used_at exported_at vendor backend") {
 		harmless[title] = "2020-11-02"
