@@ -127,7 +127,7 @@ func TestIngressClosesWhatItDoesNotUnderstand(t *testing.T) {
 }
 
 func TestIngressListensWhereTheControllerDid(t *testing.T) {
-	const settings = "kind: ConfigMap\nmetadata: {name: ingress-nginx-controller}\ndata: {bind-address: '10.0.0.5, ::1'}\n"
+	const settings = "kind: ConfigMap\nmetadata: {name: ingress-nginx-controller}\ndata: {bind-address: '10.0.0.5, ::1,'}\n"
 	text, _ := importIngress(t, settings+anIngress("a", "/a", ""))
 	wants(t, text, "- {address: '10.0.0.5:8080'}", "- {address: '[::1]:8080'}")
 }

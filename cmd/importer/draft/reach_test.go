@@ -286,6 +286,14 @@ func TestInternalRoutesBesidePublicOnes(t *testing.T) {
 		"a port that one lacks": {traefik(`out: {address: ":81"}`, a+"[web]", b+"[web, out]"), open, open, true, 0},
 		"a port for metrics": {traefik(`web: {address: "10.0.0.5:80"}, metrics: {address: ":8082"}`, a+"[web]", b+"[]"),
 			open, open, false, 0},
+		"plain beside an unusual TLS port": {traefik(`web: {address: ":8000"}, websecure: {address: ":8443"}`,
+			a+"[web]", b+"[websecure], tls: {}"), closed, open, true, 0},
+		"a usual name on loopback": {traefik(`http: {address: "127.0.0.1:8081"}, out: {address: ":8000"}`,
+			a+"[http]", b+"[out]"), "404", open, false, 1},
+		"nginx: a server that rejects": {"server { listen 10.0.0.1:80; server_name a.test; return 403; } " +
+			"server { server_name a.test; " + ops + "server { server_name b.test; " + pass, "403", open, false, 0},
+		"nginx: a test of a second public port": {"server { listen 8080; listen 80; " +
+			"location /admin/ { if ($server_port != 8080) { return 403; } proxy_pass http://app; } " + pass, "403", open, false, 0},
 		"nginx: one name on both sides": {"server { listen 10.0.0.1:80 default_server; server_name a.test; " + ops +
 			"server { server_name a.test; " + pass, open, open, true, 0},
 		"nginx: one name, and TLS inside": {"server { listen 10.0.0.1:443 ssl; server_name a.test; " + ops +
@@ -322,12 +330,34 @@ func TestInternalRoutesBesidePublicOnes(t *testing.T) {
 	}
 }
 
+func TestARouterOnAPrivatelyPublishedPortIsClosed(t *testing.T) {
+	d, err := imported(t, `services:
+  traefik:
+    command: ["--entrypoints.web.address=:80", "--entrypoints.websecure.address=:443"]
+    ports: ["127.0.0.1:80:80", "443:443"]
+  app:
+    labels:
+      traefik.http.services.app.loadbalancer.server.port: 8000
+      traefik.http.routers.a.rule: Host('a.test')
+      traefik.http.routers.a.entrypoints: web
+      traefik.http.routers.b.rule: Host('b.test')
+      traefik.http.routers.b.entrypoints: websecure
+`)
+	text := made(t, d, err)
+	for request, want := range map[string]string{"a.test/": "401 import:review", "b.test/": "http://app:8000"} {
+		if got := strings.TrimPrefix(fate(t, text, request), "https "); got != want {
+			t.Errorf("%s: got %s, want %s from\n%s", request, got, want, text)
+		}
+	}
+}
+
 func TestAPortThatComposePublishesPrivatelyIsAProtection(t *testing.T) {
 	for port, want := range map[string]bool{
 		`"127.0.0.1:80:80"`: true, `"[::1]:8000:80/tcp"`: true, `"10.0.0.5:79-81:79-81"`: true, `"127.0.0.1::80"`: true,
 		`{host_ip: 100.64.0.5, target: 80}`: true, `"${IMPORT_TEST_IP:-127.0.0.1}:80:80"`: true,
 		`"80:80"`: false, `"0.0.0.0:80:80"`: false, `"[::]:80:80"`: false, `"127.0.0.1:8080:8080"`: false,
-		`{target: 80}`: false, `"${IMPORT_TEST_PORT:-80}:80"`: false,
+		`{target: 80}`: false, `"${IMPORT_TEST_PORT:-80}:80"`: false, `"80:80", "127.0.0.1:8000:80"`: false,
+		`"80:80/udp", "127.0.0.1:80:80"`: true,
 	} {
 		d, err := imported(t, composeApp+"  traefik: {command: \"--entrypoints.web.address=:80\", ports: ["+port+"]}\n")
 		text := made(t, d, err)

@@ -245,8 +245,12 @@ func (m *migration) server(h *host) {
 		first = []string{"default_server"}
 	}
 	add("server_name", cmp.Or(h.name, "_"))
-	for ip := range strings.SplitSeq(m.controller.Get("data").Get(bindAddress).Text(), ",") {
-		ip = strings.Trim(ip, " []")
+	addresses := strings.Fields(strings.ReplaceAll(m.controller.Get("data").Get(bindAddress).Text(), ",", " "))
+	if len(addresses) == 0 {
+		addresses = []string{""}
+	}
+	for _, ip := range addresses {
+		ip = strings.Trim(ip, "[]")
 		add("listen", append([]string{net.JoinHostPort(ip, "8080")}, first...)...)
 		add("listen", append([]string{net.JoinHostPort(ip, "8443"), "ssl"}, first...)...) // also without a certificate
 	}

@@ -102,7 +102,7 @@ func (m *migration) site(withTLS, without table, host string) site {
 	upgrades := slices.ContainsFunc(http, func(e *draft.Route) bool { return e.Value.HTTPSOnly })
 	switch {
 	case plainOnly || upgrades:
-	case secure.exposed && plain != nil && !plain.exposed && plain.forwards() && plainNamed == secureNamed:
+	case secure.yields() && plain != nil && !plain.exposed && plain.forwards() && plainNamed == secureNamed:
 		plainOnly = m.prefer(secure, plain) == plain
 	case !secureNamed:
 		// With TLS, the host only reaches the default server, which may be meant for other hosts.
@@ -146,16 +146,17 @@ func (m *migration) newTable(servers []*server, secure bool) table {
 	return t
 }
 
-// prefer chooses between two servers for the same requests. The first, which may be nil, wins unless only it is
-// exposed: whoever opened its routes would publish an internal service in place of the public one.
+// yields reports whether the server gives way to a public one: whoever opened its routes would publish an internal
+// service in place of that. A server that does not forward may be there to reject requests, so it stays.
+func (s *server) yields() bool { return s.exposed && s.forwards() }
+
+// prefer chooses between two servers for the same requests. The first, which may be nil, wins unless it yields.
 func (m *migration) prefer(first, second *server) *server {
-	if first == nil || !first.exposed || second.exposed {
+	if first == nil || !first.yields() || second.exposed {
 		return cmp.Or(first, second)
 	}
-	if first.forwards() {
-		m.draft.Warn(source(first.block), draft.Exposed+", so a public server gets the hosts that both would serve; "+
-			"give this one a configuration of its own")
-	}
+	m.draft.Warn(source(first.block), draft.Exposed+", so a public server gets the hosts that both would serve; "+
+		"give this one a configuration of its own")
 	return second
 }
 

@@ -1,6 +1,7 @@
 package traefik
 
 import (
+	"cmp"
 	"net"
 	"slices"
 	"strings"
@@ -10,11 +11,14 @@ import (
 
 // This file sees to it that no router can be reached from further away than before.
 
-// host returns the host of the entry point's address. An unknown address is like a name that no other one has.
+// host returns the host at which clients reach the entry point. An unknown address is like a name that no other one has.
 func (p *entryPoint) host() string {
 	host, _, err := net.SplitHostPort(p.address)
 	if err != nil {
 		return "entry point " + p.name
+	}
+	if draft.ReachOf(host) == draft.Public {
+		return cmp.Or(p.publishedOn, host)
 	}
 	return host
 }
@@ -36,6 +40,17 @@ func (p *entryPoint) exposes(own []*entryPoint) bool {
 	})
 	return draft.Exposes([]string{p.host()}, hostsOf(alike))
 }
+
+// lacksUnusualTLS reports whether a router without TLS would get a listener with TLS that only its name makes a part of
+// the web. That port may be the only one that is published.
+func lacksUnusualTLS(own, listeners []*entryPoint) bool {
+	hasTLS := func(p *entryPoint) bool { return p.tls }
+	isUnusual := func(p *entryPoint) bool { return p.tls && p.forWeb() && !p.site() }
+	return !slices.ContainsFunc(own, hasTLS) && slices.ContainsFunc(listeners, isUnusual)
+}
+
+func (p *entryPoint) isPublic() bool   { return draft.ReachOf(p.host()) == draft.Public }
+func (p *entryPoint) isInternal() bool { return draft.ReachOf(p.host()) <= draft.Private }
 
 // onlyRedirects reports whether no request on the entry point comes to a router.
 func (p *entryPoint) onlyRedirects() bool { return p.redirects && !p.tls }
@@ -68,7 +83,8 @@ func (m *migration) confine(routers []draft.Value) map[draft.Source]draft.Value 
 		lacked := slices.DeleteFunc(slices.Clone(listeners), func(p *entryPoint) bool { return !p.exposes(own) })
 		lacksMain := slices.ContainsFunc(lacked, func(p *entryPoint) bool { return slices.Contains(m.main, p) })
 		lacksUnseen := unseen && !everywhere(r) && draft.Exposes([]string{""}, hostsOf(own))
-		if lacksMain || lacksUnseen || !m.isMain(r) {
+		lacksTLS := !m.upgrading[r.Source()] && lacksUnusualTLS(own, listeners)
+		if lacksMain || lacksUnseen || lacksTLS || !m.isMain(r) {
 			found[r.Source()] = r
 		} else if !isBuiltIn(r) {
 			for _, p := range lacked {

@@ -12,15 +12,16 @@ import (
 
 // entryPoint is an entry point: an address on which Traefik listens.
 type entryPoint struct {
-	name       string
-	address    string
-	trustedIPs []string
-	tls        bool
-	redirects  bool        // to HTTPS, for all routers
-	isDefault  bool        // routers that name no entry point have this one
-	used       bool        // a router is served on it
-	named      bool        // such a router names it
-	lackedBy   draft.Value // an open router that must not be served on it
+	name        string
+	address     string
+	publishedOn string // see privatePorts; "": the port is public, or in no Compose file
+	trustedIPs  []string
+	tls         bool
+	redirects   bool        // to HTTPS, for all routers
+	isDefault   bool        // routers that name no entry point have this one
+	used        bool        // a router is served on it
+	named       bool        // such a router names it
+	lackedBy    draft.Value // an open router that must not be served on it
 
 	middlewares, options draft.Value // for all of its routers
 }
@@ -36,7 +37,9 @@ func (m *migration) entryPoints(routers []draft.Value) {
 	add := func(name string) {
 		name = strings.ToLower(name)
 		if m.points[name] == nil {
-			m.points[name] = m.entryPoint(name, static.Get(name))
+			p := m.entryPoint(name, static.Get(name))
+			p.publishedOn = m.root.Get(privatePorts).Get(p.port()).Text()
+			m.points[name] = p
 		}
 	}
 	for _, entry := range static.Members() {
@@ -54,7 +57,7 @@ func (m *migration) entryPoints(routers []draft.Value) {
 }
 
 // mainPoints returns the entry points whose routers are carried over: those with a port of the web, or else those
-// with a usual name. Otherwise nothing says which router is public, so all are carried over.
+// with a usual name. Otherwise all are carried over, except those with an internal address beside a public one.
 func (m *migration) mainPoints(routers []draft.Value) []*entryPoint {
 	if sites := m.pointsWhere((*entryPoint).site); len(sites) > 0 {
 		return sites
@@ -64,6 +67,9 @@ func (m *migration) mainPoints(routers []draft.Value) []*entryPoint {
 		for _, p := range m.pointsOf(r) {
 			draft.Add(&all, p)
 		}
+	}
+	if slices.ContainsFunc(all, (*entryPoint).isPublic) {
+		all = slices.DeleteFunc(all, (*entryPoint).isInternal)
 	}
 	if slices.ContainsFunc(all, (*entryPoint).forWeb) {
 		return m.pointsWhere((*entryPoint).forWeb)

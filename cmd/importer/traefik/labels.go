@@ -103,35 +103,57 @@ func (c *compose) static(container draft.Value) {
 	isTraefik := len(omitted) < len(settings) || traefikImage.MatchString(container.Get("image").Text())
 	if isTraefik {
 		c.remarks = append(c.remarks, omitted...)
-		for _, p := range container.Get("ports").List() {
-			c.addPrivatePorts(p)
+		c.addPrivatePorts(container.Get("ports").List())
+	}
+}
+
+// privatePorts is a section of the tree that Traefik has not. For each port of its container that is published only on an
+// address that may not be public, it has that address.
+const privatePorts = "ports"
+
+// portWithHost matches an entry of ports such as 127.0.0.1:8080:80, with the host as its group.
+var portWithHost = regexp.MustCompile(`^\[?(.+?)\]?:[^:]*:[^:/]+(?:/tcp)?$`)
+
+// addPrivatePorts fills [privatePorts] from the entries of ports.
+func (c *compose) addPrivatePorts(entries []draft.Value) {
+	public := map[string]bool{}
+	for _, entry := range entries {
+		host, ports := c.published(entry)
+		for _, port := range ports {
+			public[port] = public[port] || draft.ReachOf(host) == draft.Public
+		}
+	}
+	for _, entry := range entries {
+		host, ports := c.published(entry)
+		for _, port := range ports {
+			if !public[port] {
+				set(c.tree, []string{privatePorts, port}, host, entry.Source().Line)
+			}
 		}
 	}
 }
 
-// privatePorts is a section of the tree that Traefik has not. For each port of its container that is published on an
-// address that may not be public, it has that address.
-const privatePorts = "ports"
-
-// portWithHost matches an entry of ports such as 127.0.0.1:8080:80, with the host and the container's side as groups.
-var portWithHost = regexp.MustCompile(`^\[?(.+?)\]?:[^:]*:([^:/]+)(?:/tcp)?$`)
-
-// addPrivatePorts adds an entry of ports to [privatePorts], if it belongs there.
-func (c *compose) addPrivatePorts(p draft.Value) {
-	text := cmp.Or(p.Text(), p.Get("host_ip").Text()+"::"+p.Get("target").Text())
-	if !portWithHost.MatchString(reference.ReplaceAllString(text, "0")) {
-		return // its variables need no remark
+// published returns the host of an entry of ports, and the container's TCP ports in it.
+func (c *compose) published(entry draft.Value) (host string, ports []string) {
+	protocol := cmp.Or(entry.Get("protocol").Text(), "tcp")
+	text := cmp.Or(entry.Text(), entry.Get("host_ip").Text()+"::"+entry.Get("target").Text()+"/"+protocol)
+	if portWithHost.MatchString(reference.ReplaceAllString(text, "0")) { // else its variables need no remark
+		text = c.values.Expand(text)
+		if match := portWithHost.FindStringSubmatch(text); match != nil {
+			host = match[1]
+		}
 	}
-	match := portWithHost.FindStringSubmatch(c.values.Expand(text))
-	if match == nil || draft.ReachOf(match[1]) == draft.Public {
-		return
+	inner := strings.TrimSuffix(text[strings.LastIndexByte(text, ':')+1:], "/tcp")
+	from, to, _ := strings.Cut(inner, "-")
+	first, err := strconv.ParseUint(from, 10, 16)
+	if err != nil || strings.Contains(inner, "/") {
+		return "", nil
 	}
-	from, to, _ := strings.Cut(match[2], "-")
-	first, _ := strconv.ParseUint(from, 10, 16) // or 0, which no listener has
-	last, _ := strconv.ParseUint(to, 10, 16)
+	last, _ := strconv.ParseUint(to, 10, 16) // 0 without a range
 	for port := first; port <= max(first, last); port++ {
-		set(c.tree, []string{privatePorts, strconv.FormatUint(port, 10)}, match[1], p.Source().Line)
+		ports = append(ports, strconv.FormatUint(port, 10))
 	}
+	return host, ports
 }
 
 // labels adds what the labels of a container say.
