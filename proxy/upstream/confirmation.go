@@ -77,8 +77,11 @@ func (e *Endpoint) probeUnconfirmed(ctx context.Context, found *lookupResult) {
 			continue
 		}
 		e.reg.workers.Go(func() {
-			if sock, err := x.open(ctx, Timeouts{Reach: probeTimeout}); err == nil {
+			sock, err := x.open(ctx, Timeouts{Reach: probeTimeout})
+			if err == nil {
 				sock.Close()
+			} else if ctx.Err() == nil {
+				x.log().Warn("an unconfirmed upstream address accepts no connection", "error", err)
 			}
 		})
 	}
