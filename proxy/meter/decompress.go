@@ -24,7 +24,8 @@ const (
 type decompressor struct {
 	coding coding.Coding
 	to     io.Writer
-	eager  bool // a small response gets a decoder, too, while there is plenty of room
+	length int64 // of the compressed body; 0: not known
+	eager  bool  // a small response gets a decoder, too, while there is plenty of room
 	memory memory.Reservation
 
 	kept    []byte
@@ -37,6 +38,10 @@ func (d *decompressor) Write(p []byte) (int, error) {
 		return d.decoder.Write(p)
 	}
 	d.kept = append(d.kept, p...)
+	if int64(len(d.kept)) == d.length { // before the client has the last part, or its next request would outrun the cost
+		d.memory.Set(int64(cap(d.kept)))
+		d.end()
+	}
 	if len(d.kept) > 0 && d.reserve() {
 		d.decoder = newPushDecoder(d.coding.DecodeStream, d.to)
 		_, _ = d.decoder.Write(d.kept)
@@ -55,7 +60,7 @@ func (d *decompressor) reserve() bool {
 	case !d.coding.HasLargeWindow(), held >= size: // keeping the parts would save nothing
 		d.memory.Set(size)
 		return true
-	case d.eager && d.memory.Resize(size, memory.Transfer):
+	case (d.eager || kept > alwaysKept) && d.memory.Resize(size, memory.Transfer):
 		return true
 	case kept > maxKept:
 		if d.memory.Await(size, memory.Decoder) == nil || d.memory.TakeSpare(size) {

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/conf"
 	"sluice/internal/memory"
 	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/race"
@@ -32,6 +33,16 @@ func TestAShortageOfMemoryDoesNotChangeACost(t *testing.T) {
 				})
 			}
 		}
+	}
+}
+
+func TestAResponseIsDecodedBeforeItsLastPartPasses(t *testing.T) {
+	body := pack("br", `{"count":7}`, false)
+	r := New(&conf.Cost{From: "json:count"}).Begin(Request{})
+	defer r.End(Outcome{})
+	r.Head(http.StatusOK, http.Header{"Content-Encoding": {"br"}, "Content-Length": {fmt.Sprint(len(body))}}).Write(body)
+	if steps, ok := r.Said(); steps != 7 || !ok {
+		t.Errorf("the cost is %d, known: %v; want 7", steps, ok)
 	}
 }
 
@@ -76,7 +87,7 @@ func checkCostWithBudget(t *testing.T, coding string, body []byte, size, taken i
 	}
 	held := budget.Stats().UsedBytes - taken
 	holdsWindow := held > max(2*int64(len(body)), 1<<20)
-	if held == 0 || (holdsWindow && (len(body) < maxKept || isShort)) {
+	if held == 0 || (holdsWindow && (len(body) < alwaysKept || isShort)) {
 		t.Errorf("the response holds %d bytes", held)
 	}
 	if got := r.End(Outcome{Sent: true, Complete: true}); got.Amount != 3_000_000_004 || got.Estimated {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"math"
 	"net/http"
+	"strconv"
 	"strings"
 
 	"sluice/conf"
@@ -187,7 +188,8 @@ func (r *Reading) Head(status int, h http.Header) io.Writer {
 	}
 	// Clients ignore a name that is no compression, such as none or utf-8.
 	if c := coding.Named(h.Get("Content-Encoding")); c != coding.Identity && c != coding.Unknown {
-		r.decompressor = &decompressor{coding: c, to: &r.body, memory: r.account.Reservation()}
+		length, _ := strconv.ParseInt(h.Get("Content-Length"), 10, 64) // 0 without one
+		r.decompressor = &decompressor{coding: c, length: length, to: &r.body, memory: r.account.Reservation()}
 		return r.decompressor
 	}
 	return &r.body
