@@ -37,12 +37,13 @@ func (d *decompressor) Write(p []byte) (int, error) {
 	if d.decoder != nil {
 		return d.decoder.Write(p)
 	}
+	becomesLarge := len(d.kept) <= alwaysKept && len(d.kept)+len(p) > alwaysKept
 	d.kept = append(d.kept, p...)
 	if int64(len(d.kept)) == d.length { // before the client has the last part, or its next request would outrun the cost
 		d.memory.Set(int64(cap(d.kept)))
 		d.end()
 	}
-	if len(d.kept) > 0 && d.reserve() {
+	if len(d.kept) > 0 && d.reserve(d.eager || becomesLarge) {
 		d.decoder = newPushDecoder(d.coding.DecodeStream, d.to)
 		_, _ = d.decoder.Write(d.kept)
 		d.kept = nil
@@ -51,7 +52,8 @@ func (d *decompressor) Write(p []byte) (int, error) {
 }
 
 // reserve reserves the memory for a decoder, or else for the kept parts, and reports whether it was the decoder.
-func (d *decompressor) reserve() bool {
+// early asks for a decoder before it is needed, if there is plenty of room.
+func (d *decompressor) reserve(early bool) bool {
 	// A budget that is smaller than a window must still let responses pass.
 	size := min(d.coding.DecoderBytes(d.kept), d.memory.Account().Largest()/4)
 	kept := int64(len(d.kept))
@@ -60,7 +62,7 @@ func (d *decompressor) reserve() bool {
 	case !d.coding.HasLargeWindow(), held >= size: // keeping the parts would save nothing
 		d.memory.Set(size)
 		return true
-	case (d.eager || kept > alwaysKept) && d.memory.Resize(size, memory.Transfer):
+	case early && d.memory.Resize(size, memory.Transfer):
 		return true
 	case kept > maxKept:
 		if d.memory.Await(size, memory.Decoder) == nil || d.memory.TakeSpare(size) {
