@@ -216,7 +216,9 @@ func (m *migration) confine(servers []*server, groups []string) {
 	var listeners, forHTTPS []socket // the second are those that may serve a route with https_only
 	for _, s := range servers {
 		// Conditions on $server_port see the first socket, so that must not be an internal one.
-		slices.SortStableFunc(s.sockets, mostPublicFirst)
+		slices.SortStableFunc(s.sockets, func(a, b socket) int {
+			return cmp.Compare(draft.ReachOf(b.host), draft.ReachOf(a.host))
+		})
 		for i := range s.sockets { // one ssl is enough for a port
 			s.sockets[i].tls = secure[s.sockets[i].port]
 			draft.Add(&listeners, s.sockets[i])
@@ -235,17 +237,6 @@ func (m *migration) confine(servers []*server, groups []string) {
 			s.addUnsupportedGuard(cmp.Or(s.scope.one("listen"), s.block), draft.Exposed)
 		}
 	}
-}
-
-// mostPublicFirst orders sockets by their reach, and then those of the web before others.
-func mostPublicFirst(a, b socket) int {
-	rank := func(s socket) int {
-		if s.group() == web {
-			return 0
-		}
-		return 1
-	}
-	return cmp.Or(cmp.Compare(draft.ReachOf(b.host), draft.ReachOf(a.host)), cmp.Compare(rank(a), rank(b)))
 }
 
 // forwards reports whether the server passes requests to a service.

@@ -35,18 +35,11 @@ func (p *entryPoint) forWeb() bool { return p.site() || usual[p.name] != "" }
 // that a container publishes, may keep clients from another port.
 func (p *entryPoint) exposes(own []*entryPoint) bool {
 	alike := slices.DeleteFunc(slices.Clone(own), func(other *entryPoint) bool {
-		oneSite := p.forWeb() && other.forWeb()
-		return !oneSite && p.port() != other.port()
+		oneSite := p.site() && other.site()
+		httpsOnly := p.forWeb() && other.forWeb() && other.tls && !p.tls
+		return !oneSite && !httpsOnly && p.port() != other.port()
 	})
 	return draft.Exposes([]string{p.host()}, hostsOf(alike))
-}
-
-// lacksUnusualTLS reports whether a router without TLS would get a listener with TLS that only its name makes a part of
-// the web. That port may be the only one that is published.
-func lacksUnusualTLS(own, listeners []*entryPoint) bool {
-	hasTLS := func(p *entryPoint) bool { return p.tls }
-	isUnusual := func(p *entryPoint) bool { return p.tls && p.forWeb() && !p.site() }
-	return !slices.ContainsFunc(own, hasTLS) && slices.ContainsFunc(listeners, isUnusual)
 }
 
 func (p *entryPoint) isPublic() bool   { return draft.ReachOf(p.host()) == draft.Public }
@@ -83,8 +76,7 @@ func (m *migration) confine(routers []draft.Value) map[draft.Source]draft.Value 
 		lacked := slices.DeleteFunc(slices.Clone(listeners), func(p *entryPoint) bool { return !p.exposes(own) })
 		lacksMain := slices.ContainsFunc(lacked, func(p *entryPoint) bool { return slices.Contains(m.main, p) })
 		lacksUnseen := unseen && !everywhere(r) && draft.Exposes([]string{""}, hostsOf(own))
-		lacksTLS := !m.upgrading[r.Source()] && lacksUnusualTLS(own, listeners)
-		if lacksMain || lacksUnseen || lacksTLS || !m.isMain(r) {
+		if lacksMain || lacksUnseen || !m.isMain(r) {
 			found[r.Source()] = r
 		} else if !isBuiltIn(r) {
 			for _, p := range lacked {

@@ -56,28 +56,33 @@ func (m *migration) entryPoints(routers []draft.Value) {
 	m.main = m.mainPoints(routers)
 }
 
-// mainPoints returns the entry points whose routers are carried over: those with a port of the web, or else those
-// with a usual name. Otherwise all are carried over, except those with an internal address beside a public one.
+// mainPoints returns the entry points whose routers are carried over: those with a port of the web. Without any, they are
+// those of the first router, if their names or addresses say that it is the public one. Otherwise all routers are carried
+// over, and those in doubt are closed.
 func (m *migration) mainPoints(routers []draft.Value) []*entryPoint {
 	if sites := m.pointsWhere((*entryPoint).site); len(sites) > 0 {
 		return sites
 	}
-	var all []*entryPoint
-	for _, r := range slices.DeleteFunc(slices.Clone(routers), isBuiltIn) {
+	first := m.pointsOf(routers[0])
+	var others []*entryPoint
+	for _, r := range routers {
 		for _, p := range m.pointsOf(r) {
-			draft.Add(&all, p)
+			if !isBuiltIn(r) && !slices.Contains(first, p) {
+				draft.Add(&others, p)
+			}
 		}
 	}
-	if slices.ContainsFunc(all, (*entryPoint).isPublic) {
-		all = slices.DeleteFunc(all, (*entryPoint).isInternal)
+	if allAre(first, (*entryPoint).forWeb) {
+		return first
 	}
-	if slices.ContainsFunc(all, (*entryPoint).forWeb) {
-		return m.pointsWhere((*entryPoint).forWeb)
+	if allAre(first, (*entryPoint).isPublic) && allAre(others, (*entryPoint).isInternal) {
+		return first
 	}
-	if len(all) == 0 {
-		return m.pointsOf(routers[0])
-	}
-	return all
+	return append(first, others...)
+}
+
+func allAre(points []*entryPoint, meets func(*entryPoint) bool) bool {
+	return !slices.ContainsFunc(points, func(p *entryPoint) bool { return !meets(p) })
 }
 
 // entryPoint returns the entry point with these static settings, which may be absent.
