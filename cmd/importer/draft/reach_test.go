@@ -295,7 +295,11 @@ func TestInternalRoutesBesidePublicOnes(t *testing.T) {
 		"nginx: a server that rejects": {"server { listen 10.0.0.1:80; server_name a.test; return 403; } " +
 			"server { server_name a.test; " + ops + "server { server_name b.test; " + pass, "403", open, false, 0},
 		"nginx: a test of a second public port": {"server { listen 8080; listen 80; " +
-			"location /admin/ { if ($server_port != 8080) { return 403; } proxy_pass http://app; } " + pass, "401", open, true, 0},
+			"location /admin/ { if ($server_port != 8080) { return 403; } proxy_pass http://app; } " + pass, closed, closed, true, 0},
+		"nginx: a redirect on one public port": {"server { listen 80; listen 8080; " +
+			"location /admin/ { if ($server_port != 8080) { return 302 /; } proxy_pass http://app; } " + pass, closed, closed, true, 0},
+		"another name behind a tunnel": {traefik(`out: {address: "127.0.0.1:8000"}, in: {address: ":9000"}`, b+"[out]", a+"[in]"),
+			closed, closed, true, 0},
 		"nginx: one name on both sides": {"server { listen 10.0.0.1:80 default_server; server_name a.test; " + ops +
 			"server { server_name a.test; " + pass, open, open, true, 0},
 		"nginx: one name, and TLS inside": {"server { listen 10.0.0.1:443 ssl; server_name a.test; " + ops +

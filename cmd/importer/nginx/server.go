@@ -233,7 +233,7 @@ func (m *migration) confine(servers []*server, groups []string) {
 		} else {
 			s.exposed = s.exposedBy(listeners)
 		}
-		if s.exposed {
+		if s.exposed || slices.ContainsFunc(flat(s.block.Block), s.tellsPortsApart) {
 			s.addUnsupportedGuard(cmp.Or(s.scope.one("listen"), s.block), draft.Exposed)
 		}
 	}
@@ -285,6 +285,24 @@ func hostsOf(sockets []socket) (all, secure []string) {
 		}
 	}
 	return all, secure
+}
+
+// tellsPortsApart reports whether a condition names only one of two ports with the same scheme and reach. Routes are the
+// same on both.
+func (s *server) tellsPortsApart(d *crossplane.Directive) bool {
+	if d.Directive != "if" || !slices.Contains(d.Args, "$server_port") {
+		return false
+	}
+	named := strings.FieldsFunc(strings.Join(d.Args, " "), func(c rune) bool { return c < '0' || c > '9' })
+	for _, a := range s.sockets {
+		for _, b := range s.sockets {
+			alike := a.tls == b.tls && draft.ReachOf(a.host) == draft.ReachOf(b.host)
+			if alike && slices.Contains(named, a.port) && !slices.Contains(named, b.port) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // testsScheme reports whether a directive tells requests with TLS from others.

@@ -67,6 +67,9 @@ func (m *migration) confine(routers []draft.Value) map[draft.Source]draft.Value 
 	// Without the static configuration, a router that names no entry point may have one that no router names.
 	everywhere := func(r draft.Value) bool { return len(r.Get("entryPoints").Texts()) == 0 && !isBuiltIn(r) }
 	unseen := !m.root.Get("entryPoints").Exists() && slices.ContainsFunc(routers, everywhere)
+	hasSite := slices.ContainsFunc(m.main, (*entryPoint).site)
+	first := m.pointsOf(routers[0])
+	inFirst := func(p *entryPoint) bool { return slices.Contains(first, p) }
 	found := map[draft.Source]draft.Value{}
 	for _, r := range routers {
 		own := m.pointsOf(r)
@@ -76,7 +79,9 @@ func (m *migration) confine(routers []draft.Value) map[draft.Source]draft.Value 
 		lacked := slices.DeleteFunc(slices.Clone(listeners), func(p *entryPoint) bool { return !p.exposes(own) })
 		lacksMain := slices.ContainsFunc(lacked, func(p *entryPoint) bool { return slices.Contains(m.main, p) })
 		lacksUnseen := unseen && !everywhere(r) && draft.Exposes([]string{""}, hostsOf(own))
-		if lacksMain || lacksUnseen || !m.isMain(r) {
+		// Without a port of the web, an address that looks public may be one that no container publishes.
+		apart := !hasSite && !slices.ContainsFunc(m.pointsOf(r), inFirst)
+		if lacksMain || lacksUnseen || apart || !m.isMain(r) {
 			found[r.Source()] = r
 		} else if !isBuiltIn(r) {
 			for _, p := range lacked {
