@@ -298,6 +298,10 @@ func TestInternalRoutesBesidePublicOnes(t *testing.T) {
 			"location /admin/ { if ($server_port != 8080) { return 403; } proxy_pass http://app; } " + pass, closed, closed, true, 0},
 		"nginx: a redirect on one public port": {"server { listen 80; listen 8080; " +
 			"location /admin/ { if ($server_port != 8080) { return 302 /; } proxy_pass http://app; } " + pass, closed, closed, true, 0},
+		"nginx: a map of the port": {"map $server_port $out { 8080 0; default 1; } server { listen 8080; listen 80; " +
+			"location /admin/ { if ($out) { return 403; } proxy_pass http://app; } " + pass, closed, closed, true, 0},
+		"nginx: a pattern for both ports": {"server { listen 80; listen 8080; if ($server_port !~ 80) { return 403; } " +
+			pass, open, open, false, 0},
 		"another name behind a tunnel": {traefik(`out: {address: "127.0.0.1:8000"}, in: {address: ":9000"}`, b+"[out]", a+"[in]"),
 			closed, closed, true, 0},
 		"nginx: one name on both sides": {"server { listen 10.0.0.1:80 default_server; server_name a.test; " + ops +

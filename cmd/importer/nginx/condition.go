@@ -91,6 +91,9 @@ func (m *migration) test(r request, c condition) (v division, ok bool) {
 			return v, false
 		}
 	}
+	if text == "$server_port" && c.differsByPort(r) {
+		r.server.tellsPortsApart = true
+	}
 	text = m.facts(&r, text)
 	neverEmpty := strings.Contains(text, "/") // whatever its variables are
 	if constant(text) || (c.testsEmptiness() && neverEmpty) {
@@ -110,6 +113,20 @@ func (m *migration) test(r request, c condition) (v division, ok bool) {
 		return c.byPath(r)
 	}
 	return v, false
+}
+
+// differsByPort reports whether the condition holds for only some of the server's most public ports with the request's
+// scheme. Routes cannot tell these apart.
+func (c condition) differsByPort(r request) bool {
+	secure := r.scheme == "https"
+	sockets := slices.DeleteFunc(slices.Clone(r.server.sockets), func(s socket) bool { return s.tls != secure })
+	holds := func(s socket) bool {
+		v, _ := c.holds(r, s.port)
+		return v.all
+	}
+	return slices.ContainsFunc(sockets, func(s socket) bool {
+		return draft.ReachOf(s.host) == draft.ReachOf(sockets[0].host) && holds(s) != holds(sockets[0])
+	})
 }
 
 func isHost(text string) bool {

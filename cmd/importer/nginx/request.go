@@ -288,5 +288,8 @@ func (m *migration) finish(r request, e *draft.Route) *draft.Route {
 	for _, g := range r.unsupportedGuards {
 		draft.Close(e, g.Source, g.Why)
 	}
+	if r.server.tellsPortsApart {
+		draft.Close(e, source(r.server.block), draft.Exposed)
+	}
 	return e
 }

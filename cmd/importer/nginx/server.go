@@ -31,6 +31,7 @@ type server struct {
 	order     map[*crossplane.Directive]int // the place of a directive's routes: that in the files
 
 	unsupportedGuards []draft.Remark // what may reject any request, and is not understood
+	tellsPortsApart   bool           // a condition that has been evaluated so far does: see differsByPort
 }
 
 // port returns the first port on which the server listens with TLS, or without, or "".
@@ -233,7 +234,7 @@ func (m *migration) confine(servers []*server, groups []string) {
 		} else {
 			s.exposed = s.exposedBy(listeners)
 		}
-		if s.exposed || slices.ContainsFunc(flat(s.block.Block), s.tellsPortsApart) {
+		if s.exposed {
 			s.addUnsupportedGuard(cmp.Or(s.scope.one("listen"), s.block), draft.Exposed)
 		}
 	}
@@ -285,24 +286,6 @@ func hostsOf(sockets []socket) (all, secure []string) {
 		}
 	}
 	return all, secure
-}
-
-// tellsPortsApart reports whether a condition names only one of two ports with the same scheme and reach. Routes are the
-// same on both.
-func (s *server) tellsPortsApart(d *crossplane.Directive) bool {
-	if d.Directive != "if" || !slices.Contains(d.Args, "$server_port") {
-		return false
-	}
-	named := strings.FieldsFunc(strings.Join(d.Args, " "), func(c rune) bool { return c < '0' || c > '9' })
-	for _, a := range s.sockets {
-		for _, b := range s.sockets {
-			alike := a.tls == b.tls && draft.ReachOf(a.host) == draft.ReachOf(b.host)
-			if alike && slices.Contains(named, a.port) && !slices.Contains(named, b.port) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // testsScheme reports whether a directive tells requests with TLS from others.
