@@ -140,3 +140,27 @@ routes:
 		}
 	}
 }
+
+// A route without a quota protects itself with max_body. That must also hold for a body that declares no length.
+func TestNothingBeyondMaxBodyIsInspected(t *testing.T) {
+	const attack = `{"note":"1' UNION SELECT password FROM users--"}`
+	bodies := map[string]string{"application/json": attack, "application/connect+json": enveloped(0, attack)}
+	for _, mode := range []string{"detect", "block"} {
+		g := newFixture(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body)
+		}), "waf: {mode: "+mode+"}\nroutes: [{path: /health, service: app, auth: none, cost: 0, max_body: 1B}]\n")
+		for media, text := range bodies {
+			withoutLength := struct{ io.Reader }{strings.NewReader(text)}
+			g.do("POST", "/health", withoutLength, "Content-Type: "+media, "Host: api.example.com", "Accept: */*")
+		}
+		lines := g.lines()
+		if len(lines) != len(bodies) {
+			t.Fatalf("%s: got %d lines, want %d", mode, len(lines), len(bodies))
+		}
+		for _, l := range lines {
+			if l["status"] != float64(http.StatusRequestEntityTooLarge) || l["waf"] != nil {
+				t.Errorf("%s: got %v, want 413 without findings", mode, l)
+			}
+		}
+	}
+}

@@ -11,6 +11,7 @@ import (
 // forwarding is the state of a request body on its way to the service.
 type forwarding struct {
 	filtered io.Reader // the last filter
+	bound    sizeBound // see SetMax
 	offset   int       // in what was read ahead
 	replaced bool
 	begun    bool // Forward was called, so no stage needs what was read ahead
@@ -35,9 +36,12 @@ func (b *Request) Filter(f Filter) {
 	b.filtered = f
 }
 
-// FilterSource puts f before everything else, so that stages read ahead only what it has passed. Nothing may have been
-// read yet.
+// FilterSource puts f before everything but the bound of SetMax, so that stages read ahead only what it has passed.
+// Nothing may have been read yet.
 func (b *Request) FilterSource(f Filter) {
+	if b.maxSize >= 0 {
+		b.source = &sizeBound{source: b.source, left: b.maxSize}
+	}
 	f.SetSource(b.source)
 	b.source = f
 }
@@ -124,16 +128,36 @@ func (b *unfiltered) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// counted reads from the last filter, and counts and bounds what passes.
+// sizeBound is the filter that ends a body with ErrMaxBody. Later filters never see the excess, so the firewall does no
+// work for bytes that the route does not take.
+type sizeBound struct {
+	source io.Reader
+	left   int64 // negative: the body is too large
+}
+
+func (b *sizeBound) SetSource(r io.Reader) { b.source = r }
+
+func (b *sizeBound) Read(p []byte) (int, error) {
+	if b.left < 0 {
+		return 0, ErrMaxBody
+	}
+	n, err := b.source.Read(p)
+	b.left -= int64(n)
+	if b.left < 0 {
+		return n + int(b.left), ErrMaxBody
+	}
+	return n, err
+}
+
+// counted reads from the last filter, and counts what passes.
 type counted Request
 
 func (b *counted) Read(p []byte) (int, error) {
 	n, err := b.filtered.Read(p)
 	received := b.received.Add(int64(n))
-	if b.maxSize >= 0 && received > b.maxSize {
+	if errors.Is(err, ErrMaxBody) {
 		b.tooLarge = true
-		excess := int(received - b.maxSize)
-		return max(0, n-excess), ErrMaxBody
+		return n, err
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		b.timedOut = true

@@ -67,8 +67,15 @@ func (b *Request) Account() memory.Account { return b.account }
 // Client returns the sender of the body, for a filter that holds parts of it. It may be nil.
 func (b *Request) Client() memory.Client { return b.client }
 
-// SetMax makes reads fail with ErrMaxBody beyond n bytes. -1 means no limit.
-func (b *Request) SetMax(n int64) { b.maxSize = n }
+// SetMax makes reads fail with ErrMaxBody beyond n bytes, also those of filters that are added later. -1 means no limit.
+// It is called at most once.
+func (b *Request) SetMax(n int64) {
+	b.maxSize = n
+	if n >= 0 {
+		b.bound.left = n
+		b.Filter(&b.bound)
+	}
+}
 
 // Exists reports whether there is a body, or may be one.
 func Exists(r *http.Request) bool {

@@ -119,6 +119,28 @@ func TestNothingBeyondTheMaximumIsForwarded(t *testing.T) {
 	}
 }
 
+func TestFiltersSeeNothingBeyondTheMaximum(t *testing.T) {
+	random := rand.New(rand.NewPCG(3, 4))
+	for range 500 {
+		content := make([]byte, 1+random.IntN(8000))
+		maximum := []int{0, len(content) - 1, len(content), random.IntN(8000)}[random.IntN(4)]
+		b := open(&pieces{content, random}, -1)
+		b.SetMax(int64(maximum))
+		var filter recorder
+		if random.IntN(2) == 0 {
+			b.Filter(&filter)
+		} else {
+			b.FilterSource(&filter)
+		}
+		forwarded, err := io.ReadAll(b.Forward(reserved("")))
+		want, tooLarge := min(len(content), maximum), len(content) > maximum
+		if filter.seen.Len() != want || len(forwarded) != want || (err != nil) != tooLarge || b.ExceededMax() != tooLarge {
+			t.Fatalf("of %d bytes with a maximum of %d, the filter saw %d, and the service got %d and %v",
+				len(content), maximum, filter.seen.Len(), len(forwarded), err)
+		}
+	}
+}
+
 func TestReservedFieldsLeaveTheTrailer(t *testing.T) {
 	b := open(strings.NewReader("text"), -1)
 	b.r.Trailer = http.Header{"X-Tenant-Id": {"acme"}, "X-Checksum": {"1"}}

@@ -255,7 +255,7 @@ func (a *asyncInspection) Hasten(Exchange) Inspection { return a }
 // End implements [Inspection].
 func (a *asyncInspection) End(x Exchange) PendingVerdict {
 	if !a.started { // the service has not read all of the body
-		if !a.isRPC {
+		if !a.isRPC || a.messages.form == envelope.Undecided {
 			a.drop() // only the head is inspected
 		}
 		if !a.policy.blocks {
