@@ -168,3 +168,24 @@ func TestAStreamPassesAtOnceAndIsSettledHoweverItEnds(t *testing.T) {
 		})
 	}
 }
+
+// Slow clients of responses in Brotli or zstd would hold all memory for decoders, and stall other tenants.
+func TestAServiceIsAskedForGzipIfTheCostIsInTheBody(t *testing.T) {
+	const all = "gzip, deflate, br, zstd"
+	for _, c := range []struct{ settings, accepted, want string }{
+		{"cost: {from: usage}", all, "gzip"},
+		{"cost: {from: json:rows}", "br, zstd", "identity"},
+		{"cost: {from: usage}, request: {headers: {set: {Accept-Encoding: br}}}", all, "br"},
+		{"cost: {from: header:X-Cost}", all, all},
+		{"cost: {from: bytes}", all, all},
+		{"cost: 2", all, all},
+	} {
+		g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			io.WriteString(w, r.Header.Get("Accept-Encoding"))
+		}), "routes: [{path: /*, service: app, "+c.settings+"}]\n")
+		a := g.get("/", "Authorization: "+g.token(issuer.Claims{Tenant: "acme"}), "Accept-Encoding: "+c.accepted)
+		if a.body != c.want {
+			t.Errorf("%s: the service is asked for %q, want %q", c.settings, a.body, c.want)
+		}
+	}
+}

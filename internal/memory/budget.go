@@ -171,6 +171,8 @@ func (a Account) ceiling(use Use, n, own int64) int64 {
 		return b.size() / 8
 	case use.IsOptional() && !isSmall:
 		return b.size() / 2
+	case use == Decoder: // it lasts as long as its client takes, so it leaves room for uploads
+		return b.size() / 4 * 3
 	case use.IsOptional(), a.class == Anonymous && !isSmall:
 		return b.size() / 8 * 7
 	case a.class == Anonymous:
@@ -181,7 +183,7 @@ func (a Account) ceiling(use Use, n, own int64) int64 {
 	// A crowd of connections shrinks the budget. It must not take from tenants the room for their bodies. Responses stop
 	// earlier than uploads, because nothing takes their memory back from a client that does not read.
 	until := int64(100)
-	if use == Response || use == Decoder {
+	if use == Response {
 		until = shedPercent
 	}
 	return max(b.size(), b.room(min(most, percentOf(b.limit.Load(), bodyPercent)), until))

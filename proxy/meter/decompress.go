@@ -23,13 +23,35 @@ const (
 // for that. Every byte is decoded in either case, so a shortage never changes a cost.
 type decompressor struct {
 	coding coding.Coding
-	to     io.Writer
+	to     onceOnly
 	length int64 // of the compressed body; 0: not known
-	eager  bool  // a small response gets a decoder, too, while there is plenty of room
+	eager  bool  // a small response gets a decoder, too, while there is plenty of room, and else previews
 	memory memory.Reservation
 
-	kept    []byte
-	decoder *pushDecoder // nil: the parts are kept
+	kept      []byte
+	previewed int          // how much was kept at the last preview
+	decoder   *pushDecoder // nil: the parts are kept
+}
+
+// onceOnly passes on each byte of a content once, although that is decoded from its beginning several times.
+type onceOnly struct {
+	next    io.Writer
+	passed  int
+	skipped int // of passed, in the present decoding
+}
+
+// restart returns the writer for a new decoding.
+func (o *onceOnly) restart() io.Writer {
+	o.skipped = 0
+	return o
+}
+
+func (o *onceOnly) Write(p []byte) (int, error) {
+	known := min(len(p), o.passed-o.skipped)
+	o.skipped += len(p)
+	o.passed += len(p) - known
+	_, err := o.next.Write(p[known:])
+	return len(p), err
 }
 
 // Write implements io.Writer. It never fails, but may wait some seconds for memory.
@@ -44,11 +66,23 @@ func (d *decompressor) Write(p []byte) (int, error) {
 		d.end()
 	}
 	if len(d.kept) > 0 && d.reserve(d.eager || becomesLarge) {
-		d.decoder = newPushDecoder(d.coding.DecodeStream, d.to)
+		d.decoder = newPushDecoder(d.coding.DecodeStream, d.to.restart())
 		_, _ = d.decoder.Write(d.kept)
 		d.kept = nil
 	}
+	if d.eager {
+		d.preview()
+	}
 	return len(p), nil
+}
+
+// preview decodes the kept parts whenever they have doubled. A watcher that waits only for the first event then ends, and
+// the rest of its stream needs no memory.
+func (d *decompressor) preview() {
+	if len(d.kept) > 2*d.previewed {
+		d.previewed = len(d.kept)
+		d.coding.CopyResponse(d.to.restart(), d.kept, maxDecompressed, d.memory.Account())
+	}
 }
 
 // reserve reserves the memory for a decoder, or else for the kept parts, and reports whether it was the decoder.
@@ -88,6 +122,6 @@ func (d *decompressor) end() {
 	}
 	if kept := d.kept; len(kept) > 0 {
 		d.kept = nil
-		d.coding.CopyResponse(d.to, kept, maxDecompressed, d.memory.Account())
+		d.coding.CopyResponse(d.to.restart(), kept, maxDecompressed, d.memory.Account())
 	}
 }

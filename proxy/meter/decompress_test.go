@@ -97,3 +97,50 @@ func checkCostWithBudget(t *testing.T, coding string, body []byte, size, taken i
 		t.Errorf("%d bytes stay reserved", left)
 	}
 }
+
+func TestAWatchWithoutADecoderSeesEachEventOnceAndTheFirstAtOnce(t *testing.T) {
+	const events = 300
+	for _, roomFrom := range []int{0, 1, 100, events} { // the event from which a decoder fits
+		var budget memory.Budget
+		budget.SetMaxSize(1 << 30)
+		other := budget.Account(1, memory.Tenant).Reservation()
+		other.Set(1 << 29)
+		var w Watch
+		var seen, want []string
+		h := http.Header{"Content-Encoding": {"zstd"}}
+		w.Begin(h, budget.Account(2, memory.Tenant), func(v Value) { seen = append(seen, string(v.Text())) }, func(Event) {})
+		packer := packers["zstd"](&w)
+		for i := range events {
+			if i == roomFrom {
+				other.Release()
+			}
+			fmt.Fprintf(packer, "data: {\"n\":%d}\n\n", i)
+			packer.(interface{ Flush() error }).Flush()
+			want = append(want, fmt.Sprint(i))
+			if len(seen) == 0 {
+				t.Fatalf("with room from event %d, the first has not been seen", roomFrom)
+			}
+		}
+		packer.Close()
+		w.End()
+		if !slices.Equal(seen, want) {
+			t.Errorf("with room from event %d, got %v, want 0 to %d", roomFrom, seen, events-1)
+		}
+	}
+}
+
+func TestDecodersOfSlowClientsLeaveRoomForUploads(t *testing.T) {
+	var budget memory.Budget
+	budget.SetMaxSize(320 << 20)
+	for tenant := range uint64(200) {
+		decoder := budget.Account(tenant, memory.Tenant).Reservation()
+		decoder.Resize(3<<20, memory.Decoder)
+	}
+	for _, class := range []memory.Class{memory.Anonymous, memory.Tenant} {
+		upload := budget.Account(999, class).Reservation()
+		if !upload.Resize(10<<20, memory.Required) {
+			t.Errorf("an upload of class %v has no room beside %d bytes", class, budget.Stats().UsedBytes)
+		}
+		upload.Release()
+	}
+}

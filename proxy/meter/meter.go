@@ -165,6 +165,9 @@ func (r *Reading) most(maxTokens float64) float64 {
 	return r.m.amount(tokens{input: r.prompt.bytes, output: maxTokens * r.prompt.choices}, p)
 }
 
+// ReadsBody reports whether the cost is in the body of the response.
+func (r *Reading) ReadsBody() bool { return r.m.kind == conf.FromJSON || r.m.kind == conf.FromUsage }
+
 // Head takes the head of the service's response. It returns the writer for the body as the service sends it, or nil
 // when that is of no interest. The writer never fails.
 func (r *Reading) Head(status int, h http.Header) io.Writer {
@@ -189,7 +192,9 @@ func (r *Reading) Head(status int, h http.Header) io.Writer {
 	// Clients ignore a name that is no compression, such as none or utf-8.
 	if c := coding.Named(h.Get("Content-Encoding")); c != coding.Identity && c != coding.Unknown {
 		length, _ := strconv.ParseInt(h.Get("Content-Length"), 10, 64) // 0 without one
-		r.decompressor = &decompressor{coding: c, length: length, to: &r.body, memory: r.account.Reservation()}
+		r.decompressor = &decompressor{
+			coding: c, length: length, to: onceOnly{next: &r.body}, memory: r.account.Reservation(),
+		}
 		return r.decompressor
 	}
 	return &r.body

@@ -41,7 +41,7 @@ func (w *Watch) Begin(h http.Header, account memory.Account, onValue func(Value)
 	w.body.onValue = func(s *scanner) { onValue(Value{s}) }
 	w.body.onEvent = onEvent
 	if c := coding.Of(h); c.CanDecode() {
-		w.decompressor = &decompressor{coding: c, to: &w.body, eager: true, memory: account.Reservation()}
+		w.decompressor = &decompressor{coding: c, to: onceOnly{next: &w.body}, eager: true, memory: account.Reservation()}
 	}
 }
 

@@ -87,6 +87,10 @@ func (p *Payment) BecomeStream() {
 	}
 }
 
+// ReadsResponse reports whether the cost is read from the body of the response. The service should then be asked for a
+// coding whose decoder is small, because a slow client keeps that decoder from other responses.
+func (p *Payment) ReadsResponse() bool { return p.reading != nil && p.reading.ReadsBody() }
+
 // MeterResponse shows the head of the service's response to the meter, before anything changes it. It returns the
 // writer for a copy of the body, or nil.
 func (p *Payment) MeterResponse(status int, h http.Header) io.Writer {

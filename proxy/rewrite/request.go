@@ -183,7 +183,7 @@ type Options struct {
 
 	AsksCertificate bool                        // the listener asks clients for certificates
 	Authorized      iter.Seq2[string, []string] // fields from the route's authorizer; may be nil
-	ReadsResponse   bool                        // the gateway must be able to decode the response
+	ReadsResponse   bool                        // the gateway decodes the response
 }
 
 // Build sets Out, but for its body.
