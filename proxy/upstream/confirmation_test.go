@@ -16,6 +16,7 @@ import (
 // container is a service with one name and one address, for a bubble of synctest.
 type container struct {
 	dns      names
+	strict   names         // says what a strict lookup finds
 	silent   atomic.Bool   // the resolver does not respond
 	errno    atomic.Uint32 // of new connections; 0: they succeed
 	delay    atomic.Int64  // of new connections
@@ -27,7 +28,7 @@ type container struct {
 func startContainer(t *testing.T, url string, settings conf.Service) *container {
 	c := new(container)
 	c.dns.set("127.0.0.1")
-	c.registry = running(t, Options{Resolve: c.resolve, Dial: c.dial})
+	c.registry = running(t, Options{Resolve: c.resolve, ResolveStrictly: c.strict.Resolve, Dial: c.dial})
 	c.service = use(t, c.registry, settings, url)
 	synctest.Wait()
 	c.address = c.service.Pick(0, nil)
@@ -70,6 +71,7 @@ func TestWhenAnUnconfirmedAddressIsDropped(t *testing.T) {
 	unknown := func(c *container) { c.dns.set() }
 	failing := func(c *container) { c.dns.fail("ip4", "ip6") }
 	failingFor6 := func(c *container) { c.dns.fail("ip6") }
+	domainFails := func(c *container) { c.strict.fail("ip4", "ip6") }
 	silent := func(c *container) { c.silent.Store(true) }
 	refused := func(c *container) { c.failOnce(syscall.ECONNREFUSED) }
 	stops := func(c *container) { c.errno.Store(uint32(syscall.EHOSTUNREACH)) }
@@ -92,6 +94,8 @@ func TestWhenAnUnconfirmedAddressIsDropped(t *testing.T) {
 		{"unknown for a short time", steps{unknown, seconds(29)}, true},
 		{"unknown for longer", steps{unknown, seconds(31)}, false},
 		{"unknown, and IPv6 fails", steps{unknown, failingFor6, seconds(31)}, false},
+		{"an outage behind the search list", steps{domainFails, unknown, seconds(120)}, true},
+		{"refused in such an outage", steps{domainFails, unknown, seconds(6), refused}, false},
 		{"a long outage", steps{failing, seconds(120)}, true},
 		{"replaced in an outage, without requests", steps{failing, seconds(6), stops, seconds(6), otherStarts}, false},
 		{"refused, then unknown", steps{refused, unknown, seconds(6)}, false},

@@ -53,6 +53,9 @@ func (e *Endpoint) followDNS(ctx context.Context) {
 	}
 }
 
+// Resolver looks up the addresses of a name; network is ip4 or ip6.
+type Resolver func(ctx context.Context, network, host string) ([]netip.Addr, error)
+
 var errNoAddress = errors.New("the name has no address")
 
 // lookupResult is what the resolver has said about a name.
@@ -82,18 +85,24 @@ func (r *Registry) lookupBoth(ctx context.Context, name string) *lookupResult {
 	l := &lookupResult{began: time.Now()}
 	var four, six []netip.Addr
 	var other sync.WaitGroup
-	other.Go(func() { six, l.err6 = r.lookup(ctx, "ip6", name) })
-	four, l.err4 = r.lookup(ctx, "ip4", name)
+	other.Go(func() { six, l.err6 = lookup(ctx, r.opts.Resolve, "ip6", name) })
+	four, l.err4 = lookup(ctx, r.opts.Resolve, "ip4", name)
 	other.Wait()
 	l.addresses = slices.Concat(four, six)
+	if l.err() == errNoAddress && r.opts.ResolveStrictly != nil {
+		// Go reports only the error for the bare name, which hides that the resolver fails for a domain of the search list.
+		// A strict lookup cannot come first, because one broken domain would hide the names in all later ones.
+		_, err := lookup(ctx, r.opts.ResolveStrictly, "ip4", name)
+		l.err4, l.err6 = err, err
+	}
 	return l
 }
 
 // lookup returns the addresses of one family. It is no error if the resolver says that there are none.
-func (r *Registry) lookup(ctx context.Context, network, name string) ([]netip.Addr, error) {
+func lookup(ctx context.Context, resolve Resolver, network, name string) ([]netip.Addr, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	list, err := r.opts.Resolve(ctx, network, name)
+	list, err := resolve(ctx, network, name)
 	var failed *net.DNSError
 	var otherFamily *net.AddrError // the name is in /etc/hosts, with addresses of the other family
 	notFound := errors.As(err, &failed) && failed.IsNotFound
