@@ -55,6 +55,10 @@ func TestARepeatedRequestForAChallengeIsOneGuess(t *testing.T) {
 		{basic, series{line: "PROPFIND /files/", header: "Authorization: Basic YTpi"}, true},
 		{basic, series{line: "PROPFIND /login"}, true},
 		{"Bearer", series{line: "PROPFIND /files/"}, true},
+		{basic, series{line: "OPTIONS /files/"}, false},
+		{basic, series{line: "OPTIONS /files/", body: "a"}, true},
+		{basic, series{line: "OPTIONS /files/?token=#"}, true},
+		{basic, series{line: "OPTIONS /files/", header: "Authorization: Basic YTpi"}, true},
 	} {
 		t.Run(fmt.Sprintf("%.120s", fmt.Sprint(c)), func(t *testing.T) {
 			g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -205,7 +205,7 @@ func (c *Check) CopyBody(b *body.Request) {
 	r := c.head.HTTP
 	switch {
 	case r.ContentLength <= 0:
-	case r.ContentLength <= maxPropfindBytes && c.isAnonymousPropfind():
+	case r.ContentLength <= maxPropfindBytes && r.Method == "PROPFIND" && c.beginsWebDAV():
 		c.propfind = new(copiedBody)
 		b.Filter(c.propfind)
 	case r.ContentLength <= detector.MaxPollBytes && r.URL.RawQuery == "" && c.rules.detector.MayBePolled(c.head.Path):

@@ -47,14 +47,14 @@ func isIgnoredPart(part string) bool {
 	return strings.HasPrefix(variable, "REQUEST_HEADERS") && ignoredFields.Has(name)
 }
 
-// isRejectedRead reports whether a service has responded with 401 to a GET, a HEAD or an anonymous PROPFIND, which
-// was not for a login. Only the PROPFIND may have a body, and all of that must be known.
+// isRejectedRead reports whether a service has responded with 401 to a GET, a HEAD or a first request of WebDAV, which
+// was not for a login. Only a PROPFIND may have a body, and all of that must be known.
 func (c *Check) isRejectedRead() bool {
 	rec := c.record
 	switch {
 	case rec.Origin != response.FromUpstream || rec.Status != http.StatusUnauthorized:
 		return false
-	case rec.Method != http.MethodGet && rec.Method != http.MethodHead && !c.isAnonymousPropfind():
+	case rec.Method != http.MethodGet && rec.Method != http.MethodHead && !c.beginsWebDAV():
 		return false
 	case body.Exists(c.head.HTTP) && !c.hasWholePropfind():
 		return false
@@ -65,9 +65,10 @@ func (c *Check) isRejectedRead() bool {
 // maxPropfindBytes bounds the list of properties that is kept of a PROPFIND (RFC 4918 §9.1).
 const maxPropfindBytes = 4 << 10
 
-// isAnonymousPropfind reports whether the request is the one with which WebDAV clients begin.
-func (c *Check) isAnonymousPropfind() bool {
-	return c.head.HTTP.Method == "PROPFIND" && !c.caller.HadCredential() && !c.caller.IsVerified()
+// beginsWebDAV reports whether the request is one with which WebDAV clients begin.
+func (c *Check) beginsWebDAV() bool {
+	method := c.head.HTTP.Method
+	return (method == "PROPFIND" || method == http.MethodOptions) && !c.caller.HadCredential() && !c.caller.IsVerified()
 }
 
 func (c *Check) hasWholePropfind() bool {
