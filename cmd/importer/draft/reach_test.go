@@ -247,7 +247,10 @@ func TestInternalRoutesBesidePublicOnes(t *testing.T) {
 		text := traefikApp + "  middlewares: {up: {redirectScheme: {scheme: https}}, lan: {ipAllowList: " +
 			"{sourceRange: [192.0.2.0/24]}}}\n  routers:\n"
 		for i, r := range routers {
-			text += fmt.Sprintf("    r%d: {service: app, %s}\n", i, r)
+			if !strings.Contains(r, "service:") {
+				r += ", service: app"
+			}
+			text += fmt.Sprintf("    r%d: {%s}\n", i, r)
 		}
 		if points != "" {
 			text += "entryPoints: {" + points + "}\n"
@@ -285,6 +288,12 @@ func TestInternalRoutesBesidePublicOnes(t *testing.T) {
 		"no usual name":             {traefik(`out: {address: ":8000"}, in: {address: ":8080"}`, a+"[in]", b+"[out]"), closed, closed, true, 0},
 		"two private networks": {traefik(`web: {address: "10.0.0.5:80"}, in: {address: "100.64.0.5:80"}`, a+"[in]", b+"[web]"),
 			closed, closed, true, 0},
+		"the dashboard comes first": {traefik(`web: {address: ":8000"}, traefik: {address: ":8080"}`, a+"[web]", b+"[web]",
+			`rule: "PathPrefix('/api')", priority: 99, entryPoints: [traefik], service: api@internal`), open, open, false, 1},
+		"metrics beside the ports of a container": {traefik(`web: {address: ":8000"}, websecure: {address: ":8443"}, `+
+			`metrics: {address: ":9100"}`, b+"[]", a+"[websecure], tls: {}"), open, open, false, 0},
+		"a named port beside those of a container": {traefik(`web: {address: ":8000"}, in: {address: ":9100"}`,
+			b+"[]", a+"[in]"), closed, open, true, 0},
 		"a port that one lacks": {traefik(`out: {address: ":81"}`, a+"[web]", b+"[web, out]"), open, open, true, 0},
 		"a port for metrics": {traefik(`web: {address: "10.0.0.5:80"}, metrics: {address: ":8082"}`, a+"[web]", b+"[]"),
 			open, open, false, 0},
@@ -340,24 +349,62 @@ func TestInternalRoutesBesidePublicOnes(t *testing.T) {
 	}
 }
 
-func TestARouterOnAPrivatelyPublishedPortIsClosed(t *testing.T) {
-	d, err := imported(t, `services:
+func TestARouteThatOnlyHTTPSKeepsInternalSaysSo(t *testing.T) {
+	d, err := imported(t, "server { root /var/www; } server { listen 10.0.0.5:443 ssl; location / { proxy_pass http://app; } }")
+	if text := made(t, d, err); !strings.Contains(text, "only because it needs HTTPS") {
+		t.Errorf("no comment warns in\n%s", text)
+	}
+}
+
+func TestARouterOnAPortThatComposeDoesNotPublishIsClosed(t *testing.T) {
+	const file = `services:
   traefik:
-    command: ["--entrypoints.web.address=:80", "--entrypoints.websecure.address=:443"]
-    ports: ["127.0.0.1:80:80", "443:443"]
+    command: "--entrypoints.in.address=:IN --entrypoints.out.address=:OUT --entrypoints.traefik.address=:8081"
+    ports: [PORTS]
   app:
     labels:
       traefik.http.services.app.loadbalancer.server.port: 8000
       traefik.http.routers.a.rule: Host('a.test')
-      traefik.http.routers.a.entrypoints: web
+      traefik.http.routers.a.entrypoints: in
       traefik.http.routers.b.rule: Host('b.test')
-      traefik.http.routers.b.entrypoints: websecure
+      traefik.http.routers.b.entrypoints: out
+`
+	const open, closed = "http://app:8000", "401 import:review"
+	for name, c := range map[string]struct{ in, out, ports, a, b string }{
+		"on loopback":          {"80", "443", `"127.0.0.1:80:80", "443:443"`, closed, open},
+		"not at all":           {"80", "443", `"443:443"`, closed, open},
+		"only for UDP":         {"443", "80", `"80:80", "443:443/udp"`, closed, open},
+		"another port as 80":   {"80", "8080", `"80:8080"`, closed, closed},
+		"both are published":   {"80", "443", `"80:80", "443:443"`, open, open},
+		"behind a tunnel":      {"80", "443", ``, open, open},
+		"only the dashboard's": {"80", "443", `"8081:8081"`, open, open},
+	} {
+		d, err := imported(t, strings.NewReplacer("IN", c.in, "OUT", c.out, "PORTS", c.ports).Replace(file))
+		text := made(t, d, err)
+		of := func(request string) string { return strings.TrimPrefix(fate(t, text, request), "https ") }
+		got := fmt.Sprintln(of("a.test/"), of("b.test/"), len(protection(d)) > 0)
+		if want := fmt.Sprintln(c.a, c.b, c.a == closed); got != want {
+			t.Errorf("%s: got %swant %sfrom\n%s", name, got, want, text)
+		}
+	}
+}
+
+func TestARedirectOnAnUnpublishedPortClosesNothing(t *testing.T) {
+	d, err := imported(t, `services:
+  traefik: {command: "--entrypoints.web.address=:80 --entrypoints.websecure.address=:443", ports: ["443:443"]}
+  app:
+    labels:
+      traefik.http.services.app.loadbalancer.server.port: 8000
+      traefik.http.middlewares.up.redirectscheme.scheme: https
+      traefik.http.routers.plain.rule: Host('a.test')
+      traefik.http.routers.plain.entrypoints: web
+      traefik.http.routers.plain.middlewares: up
+      traefik.http.routers.secure.rule: Host('a.test')
+      traefik.http.routers.secure.entrypoints: websecure
 `)
 	text := made(t, d, err)
-	for request, want := range map[string]string{"a.test/": "401 import:review", "b.test/": "http://app:8000"} {
-		if got := strings.TrimPrefix(fate(t, text, request), "https "); got != want {
-			t.Errorf("%s: got %s, want %s from\n%s", request, got, want, text)
-		}
+	if got := fate(t, text, "a.test/"); got != "https http://app:8000" || len(protection(d)) > 0 {
+		t.Errorf("got %s and %v from\n%s", got, protection(d), text)
 	}
 }
 

@@ -291,5 +291,9 @@ func (m *migration) finish(r request, e *draft.Route) *draft.Route {
 	if r.server.tellsPortsApart {
 		draft.Close(e, source(r.server.block), draft.Exposed)
 	}
+	if r.server.hiddenByScheme {
+		e.Note(source(r.server.block), "this may be internal, and stays so only because it needs HTTPS; "+
+			"a public listener with tls or trusted_proxies would publish it")
+	}
 	return e
 }

@@ -31,6 +31,7 @@ type server struct {
 	order     map[*crossplane.Directive]int // the place of a directive's routes: that in the files
 
 	unsupportedGuards []draft.Remark // what may reject any request, and is not understood
+	hiddenByScheme    bool           // a plain listener reaches further than it did, but it needs HTTPS
 	tellsPortsApart   bool           // a condition that has been evaluated so far does: see differsByPort
 }
 
@@ -231,6 +232,7 @@ func (m *migration) confine(servers []*server, groups []string) {
 	for _, s := range servers {
 		if s.port(false) == "" {
 			s.exposed = s.exposedBy(forHTTPS)
+			s.hiddenByScheme = !s.exposed && s.exposedBy(listeners)
 		} else {
 			s.exposed = s.exposedBy(listeners)
 		}

@@ -17,6 +17,9 @@ func (p *entryPoint) host() string {
 	if err != nil {
 		return "entry point " + p.name
 	}
+	if p.unpublished {
+		return "the container's network"
+	}
 	if draft.ReachOf(host) == draft.Public {
 		return cmp.Or(p.publishedOn, host)
 	}
@@ -65,10 +68,10 @@ func isBuiltIn(r draft.Value) bool { return strings.HasSuffix(r.Get("service").T
 func (m *migration) confine(routers []draft.Value) map[draft.Source]draft.Value {
 	listeners := m.pointsWhere(func(p *entryPoint) bool { return (p.used || p.redirects) && !p.onlyRedirects() })
 	// Without the static configuration, a router that names no entry point may have one that no router names.
-	everywhere := func(r draft.Value) bool { return len(r.Get("entryPoints").Texts()) == 0 && !isBuiltIn(r) }
+	everywhere := func(r draft.Value) bool { return namesNoPoint(r) && !isBuiltIn(r) }
 	unseen := !m.root.Get("entryPoints").Exists() && slices.ContainsFunc(routers, everywhere)
 	hasSite := slices.ContainsFunc(m.main, (*entryPoint).site)
-	first := m.pointsOf(routers[0])
+	first := m.firstPoints(routers)
 	inFirst := func(p *entryPoint) bool { return slices.Contains(first, p) }
 	found := map[draft.Source]draft.Value{}
 	for _, r := range routers {
@@ -116,11 +119,24 @@ func (m *migration) confinedRoutes(routers []draft.Value) []*draft.Route {
 
 // closeExposed closes a route of the router r.
 func (m *migration) closeExposed(e *draft.Route, r draft.Value) {
-	why := draft.Exposed
-	if slices.ContainsFunc(m.pointsOf(r), (*entryPoint).unknown) {
-		why = "its entry point has no address here" + elsewhere + "; " + why
+	var places []string
+	for _, p := range m.pointsOf(r) {
+		places = append(places, p.describe())
 	}
-	draft.Close(e, e.From, why)
+	draft.Close(e, e.From, "it was only on "+strings.Join(places, " and ")+"; "+draft.Exposed)
+}
+
+// describe names the entry point with what is known about its clients.
+func (p *entryPoint) describe() string {
+	switch {
+	case p.unknown():
+		return p.name + ", which has no address here" + elsewhere
+	case p.unpublished:
+		return p.name + " (" + p.address + ", not published)"
+	case p.publishedOn != "":
+		return p.name + " (" + p.address + ", published on " + p.publishedOn + ")"
+	}
+	return p.name + " (" + p.address + ")"
 }
 
 // overlapsAny reports whether a route has a host and a path in common with one of the others.

@@ -15,6 +15,7 @@ type entryPoint struct {
 	name        string
 	address     string
 	publishedOn string // see privatePorts; "": the port is public, or in no Compose file
+	unpublished bool   // see markUnpublished
 	trustedIPs  []string
 	tls         bool
 	redirects   bool        // to HTTPS, for all routers
@@ -53,25 +54,66 @@ func (m *migration) entryPoints(routers []draft.Value) {
 	if len(m.points) == 0 {
 		add("web")
 	}
+	m.markUnpublished(routers)
 	m.main = m.mainPoints(routers)
 }
 
-// mainPoints returns the entry points whose routers are carried over: those with a port of the web. Without any, they are
-// those of the first router, if their names or addresses say that it is the public one. Otherwise all routers are carried
-// over, and those in doubt are closed.
-func (m *migration) mainPoints(routers []draft.Value) []*entryPoint {
-	if sites := m.pointsWhere((*entryPoint).site); len(sites) > 0 {
-		return sites
+// markUnpublished marks the entry points whose ports Compose does not publish, so that only other containers reach them.
+// If no router has a public port, clients come by another way, such as a tunnel, and the ports say nothing.
+func (m *migration) markUnpublished(routers []draft.Value) {
+	public := m.root.Get(publicPorts)
+	public.Done()
+	hasPublicPort := func(p *entryPoint) bool { return public.Get(p.port()).Exists() }
+	if !slices.ContainsFunc(m.pointsOfAll(routers), hasPublicPort) {
+		return
 	}
-	first := m.pointsOf(routers[0])
-	var others []*entryPoint
+	for _, p := range m.points {
+		p.unpublished = !p.unknown() && p.publishedOn == "" && !hasPublicPort(p)
+	}
+}
+
+// pointsOfAll returns the entry points of the routers that lead to a service.
+func (m *migration) pointsOfAll(routers []draft.Value) (points []*entryPoint) {
 	for _, r := range routers {
+		if isBuiltIn(r) {
+			continue
+		}
 		for _, p := range m.pointsOf(r) {
-			if !isBuiltIn(r) && !slices.Contains(first, p) {
-				draft.Add(&others, p)
-			}
+			draft.Add(&points, p)
 		}
 	}
+	return points
+}
+
+// firstPoints returns the entry points of the first router that leads to a service. If that names none, an entry point
+// that no other router names counts only for lack of a usual one, since it is mostly for metrics.
+func (m *migration) firstPoints(routers []draft.Value) []*entryPoint {
+	first := slices.IndexFunc(routers, func(r draft.Value) bool { return !isBuiltIn(r) })
+	points := m.pointsOf(routers[max(first, 0)])
+	if !slices.ContainsFunc(points, (*entryPoint).forWeb) {
+		return points
+	}
+	named := m.pointsOfAll(slices.DeleteFunc(slices.Clone(routers), namesNoPoint))
+	return slices.DeleteFunc(points, func(p *entryPoint) bool {
+		return !p.forWeb() && !p.isDefault && !slices.Contains(named, p)
+	})
+}
+
+func namesNoPoint(r draft.Value) bool { return len(r.Get("entryPoints").Texts()) == 0 }
+
+// mainPoints returns the entry points whose routers are carried over: those with a port of the web, unless only other
+// ports are published. Without any, they are those of the first router, if their names or addresses say that it is the
+// public one. Otherwise all routers are carried over, and those in doubt are closed.
+func (m *migration) mainPoints(routers []draft.Value) []*entryPoint {
+	sites := m.pointsWhere((*entryPoint).site)
+	if len(sites) > 0 && allAre(sites, func(p *entryPoint) bool { return p.unpublished }) {
+		return m.pointsOfAll(routers)
+	}
+	if len(sites) > 0 {
+		return sites
+	}
+	first := m.firstPoints(routers)
+	others := slices.DeleteFunc(m.pointsOfAll(routers), func(p *entryPoint) bool { return slices.Contains(first, p) })
 	if allAre(first, (*entryPoint).forWeb) {
 		return first
 	}
@@ -169,7 +211,7 @@ func (m *migration) reach(r draft.Value, e *draft.Route) (secure, plain []*entry
 	for _, p := range points {
 		if !e.Off {
 			p.used = true
-			p.named = p.named || len(r.Get("entryPoints").Texts()) > 0
+			p.named = p.named || !namesNoPoint(r)
 			// The static configuration, which says whether an entry point has TLS, may be missing.
 			looksSecure := !p.redirects && strings.Contains(p.name, "secure")
 			if tls && (len(points) == 1 || looksSecure) {

@@ -103,19 +103,21 @@ func (c *compose) static(container draft.Value) {
 	isTraefik := len(omitted) < len(settings) || traefikImage.MatchString(container.Get("image").Text())
 	if isTraefik {
 		c.remarks = append(c.remarks, omitted...)
-		c.addPrivatePorts(container.Get("ports").List())
+		c.addPorts(container.Get("ports").List())
 	}
 }
 
-// privatePorts is a section of the tree that Traefik has not. For each port of its container that is published only on an
-// address that may not be public, it has that address.
-const privatePorts = "ports"
+// Sections of the tree that Traefik has not. Their keys are ports of its container.
+const (
+	publicPorts  = "publicports"
+	privatePorts = "ports" // published only on an address that may not be public, which is the value
+)
 
 // portWithHost matches an entry of ports such as 127.0.0.1:8080:80, with the host as its group.
 var portWithHost = regexp.MustCompile(`^\[?(.+?)\]?:[^:]*:[^:/]+(?:/tcp)?$`)
 
-// addPrivatePorts fills [privatePorts] from the entries of ports.
-func (c *compose) addPrivatePorts(entries []draft.Value) {
+// addPorts fills [publicPorts] and [privatePorts] from the entries of ports.
+func (c *compose) addPorts(entries []draft.Value) {
 	public := map[string]bool{}
 	for _, entry := range entries {
 		host, ports := c.published(entry)
@@ -126,7 +128,9 @@ func (c *compose) addPrivatePorts(entries []draft.Value) {
 	for _, entry := range entries {
 		host, ports := c.published(entry)
 		for _, port := range ports {
-			if !public[port] {
+			if public[port] {
+				set(c.tree, []string{publicPorts, port}, "true", entry.Source().Line)
+			} else {
 				set(c.tree, []string{privatePorts, port}, host, entry.Source().Line)
 			}
 		}
