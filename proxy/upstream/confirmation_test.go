@@ -16,7 +16,7 @@ import (
 // container is a service with one name and one address, for a bubble of synctest.
 type container struct {
 	dns      names
-	strict   names         // says what a strict lookup finds
+	domain   names         // responds to the full name
 	silent   atomic.Bool   // the resolver does not respond
 	errno    atomic.Uint32 // of new connections; 0: they succeed
 	delay    atomic.Int64  // of new connections
@@ -25,10 +25,13 @@ type container struct {
 	address  *Endpoint
 }
 
+const fullName = "app.shop.svc.cluster.local."
+
 func startContainer(t *testing.T, url string, settings conf.Service) *container {
 	c := new(container)
 	c.dns.set("127.0.0.1")
-	c.registry = running(t, Options{Resolve: c.resolve, ResolveStrictly: c.strict.Resolve, Dial: c.dial})
+	findFullName := func(context.Context, string) (string, error) { return fullName, nil }
+	c.registry = running(t, Options{Resolve: c.resolve, FullName: findFullName, Dial: c.dial})
 	c.service = use(t, c.registry, settings, url)
 	synctest.Wait()
 	c.address = c.service.Pick(0, nil)
@@ -39,6 +42,9 @@ func (c *container) resolve(ctx context.Context, network, host string) ([]netip.
 	if c.silent.Load() {
 		<-ctx.Done()
 		return nil, ctx.Err()
+	}
+	if host == fullName {
+		return c.domain.Resolve(ctx, network, host)
 	}
 	return c.dns.Resolve(ctx, network, host)
 }
@@ -71,7 +77,7 @@ func TestWhenAnUnconfirmedAddressIsDropped(t *testing.T) {
 	unknown := func(c *container) { c.dns.set() }
 	failing := func(c *container) { c.dns.fail("ip4", "ip6") }
 	failingFor6 := func(c *container) { c.dns.fail("ip6") }
-	domainFails := func(c *container) { c.strict.fail("ip4", "ip6") }
+	domainFails := func(c *container) { c.domain.fail("ip4", "ip6") }
 	silent := func(c *container) { c.silent.Store(true) }
 	refused := func(c *container) { c.failOnce(syscall.ECONNREFUSED) }
 	stops := func(c *container) { c.errno.Store(uint32(syscall.EHOSTUNREACH)) }

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"log/slog"
 	"net"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,11 +22,12 @@ type Options struct {
 	TLS func(c conf.UpstreamTLS, host string) (*tls.Config, error)
 	// Dial makes the connections. nil: a net.Dialer, which tries every address of a name (RFC 8305).
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	// Resolve looks up names. nil: the system's resolver, or no lookups if Dial is set, which then gets the name.
-	Resolve Resolver
-	// ResolveStrictly is a Resolve that fails at the first domain of the search list for which the resolver fails. It is
-	// set with the default of Resolve, and may be nil.
-	ResolveStrictly Resolver
+	// Resolve looks up the addresses of a name; network is ip4 or ip6. nil: the system's resolver, or no
+	// lookups if Dial is set, which then gets the name.
+	Resolve func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	// FullName returns the name, with a final dot, under which Resolve finds a host in the search list. It is set with
+	// the default of Resolve, and may be nil.
+	FullName func(ctx context.Context, host string) (string, error)
 	// Log receives changes of health and ejections. nil: discarded.
 	Log *slog.Logger
 	// IdleTimeout closes connections that have been idle for longer, whatever the upstream announces. Default:
@@ -66,7 +68,7 @@ func NewRegistry(o Options) *Registry {
 		o.Dial = new(net.Dialer).DialContext
 		if o.Resolve == nil {
 			o.Resolve = net.DefaultResolver.LookupNetIP
-			o.ResolveStrictly = (&net.Resolver{StrictErrors: true}).LookupNetIP
+			o.FullName = net.DefaultResolver.LookupCNAME
 		}
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))

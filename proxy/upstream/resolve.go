@@ -28,8 +28,9 @@ const (
 // followDNS looks up the name of e regularly and updates its addresses, until ctx ends.
 func (e *Endpoint) followDNS(ctx context.Context) {
 	failed := false
+	fullName, hasAsked := "", false
 	for {
-		found := e.reg.lookupBoth(ctx, e.name)
+		found := e.reg.lookupBoth(ctx, e.name, fullName)
 		if ctx.Err() != nil {
 			return
 		}
@@ -41,6 +42,11 @@ func (e *Endpoint) followDNS(ctx context.Context) {
 		failed = err != nil
 		e.reg.resolved(e, found)
 		e.probeUnconfirmed(ctx, found)
+		isFound := len(found.addresses) > 0
+		if isFound && !hasAsked { // it may come back in another domain
+			fullName = cmp.Or(e.reg.fullName(ctx, e.name), fullName)
+		}
+		hasAsked = isFound
 		if wait.Sleep(ctx, minLookupInterval) != nil {
 			return
 		}
@@ -52,9 +58,6 @@ func (e *Endpoint) followDNS(ctx context.Context) {
 		}
 	}
 }
-
-// Resolver looks up the addresses of a name; network is ip4 or ip6.
-type Resolver func(ctx context.Context, network, host string) ([]netip.Addr, error)
 
 var errNoAddress = errors.New("the name has no address")
 
@@ -80,29 +83,40 @@ func (l *lookupResult) hasFailedFor(a netip.Addr) bool {
 	return l.err6 != nil
 }
 
-// lookupBoth looks up both families at once.
-func (r *Registry) lookupBoth(ctx context.Context, name string) *lookupResult {
+// lookupBoth looks up both families at once. fullName is where the name was last found, or "".
+func (r *Registry) lookupBoth(ctx context.Context, name, fullName string) *lookupResult {
 	l := &lookupResult{began: time.Now()}
 	var four, six []netip.Addr
 	var other sync.WaitGroup
-	other.Go(func() { six, l.err6 = lookup(ctx, r.opts.Resolve, "ip6", name) })
-	four, l.err4 = lookup(ctx, r.opts.Resolve, "ip4", name)
+	other.Go(func() { six, l.err6 = r.lookup(ctx, "ip6", name) })
+	four, l.err4 = r.lookup(ctx, "ip4", name)
 	other.Wait()
 	l.addresses = slices.Concat(four, six)
-	if l.err() == errNoAddress && r.opts.ResolveStrictly != nil {
+	if l.err() == errNoAddress && fullName != "" {
 		// Go reports only the error for the bare name, which hides that the resolver fails for a domain of the search list.
-		// A strict lookup cannot come first, because one broken domain would hide the names in all later ones.
-		_, err := lookup(ctx, r.opts.ResolveStrictly, "ip4", name)
+		// Only the name's own domain counts, or a broken one beside it would keep the addresses for ever.
+		_, err := r.lookup(ctx, "ip4", fullName)
 		l.err4, l.err6 = err, err
 	}
 	return l
 }
 
-// lookup returns the addresses of one family. It is no error if the resolver says that there are none.
-func lookup(ctx context.Context, resolve Resolver, network, name string) ([]netip.Addr, error) {
+// fullName returns the result of [Options.FullName], or "".
+func (r *Registry) fullName(ctx context.Context, name string) string {
+	if r.opts.FullName == nil {
+		return ""
+	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	list, err := resolve(ctx, network, name)
+	full, _ := r.opts.FullName(ctx, name) // without it, a failure in the search list counts as an unknown name
+	return full
+}
+
+// lookup returns the addresses of one family. It is no error if the resolver says that there are none.
+func (r *Registry) lookup(ctx context.Context, network, name string) ([]netip.Addr, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	list, err := r.opts.Resolve(ctx, network, name)
 	var failed *net.DNSError
 	var otherFamily *net.AddrError // the name is in /etc/hosts, with addresses of the other family
 	notFound := errors.As(err, &failed) && failed.IsNotFound
