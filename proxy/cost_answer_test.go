@@ -176,6 +176,8 @@ func TestAServiceIsAskedForGzipIfTheCostIsInTheBody(t *testing.T) {
 		{"cost: {from: usage}", all, "gzip"},
 		{"cost: {from: json:rows}", "br, zstd", "identity"},
 		{"cost: {from: usage}, request: {headers: {set: {Accept-Encoding: br}}}", all, "br"},
+		{"cost: {from: usage}, set_headers: {Accept-Encoding: identity}", all, "identity"},
+		{`cost: {from: usage}, set_headers: {Accept-Encoding: ""}`, all, ""},
 		{"cost: {from: header:X-Cost}", all, all},
 		{"cost: {from: bytes}", all, all},
 		{"cost: 2", all, all},

@@ -183,7 +183,8 @@ type Options struct {
 
 	AsksCertificate bool                        // the listener asks clients for certificates
 	Authorized      iter.Seq2[string, []string] // fields from the route's authorizer; may be nil
-	ReadsResponse   bool                        // the gateway decodes the response
+	ReadsResponse   bool                        // the gateway must be able to decode the response
+	PrefersGzip     bool                        // it decodes the response, but the route may choose the coding
 }
 
 // Build sets Out, but for its body.
@@ -212,11 +213,14 @@ func (r *Request) Build(o Options) *reject.Rejection {
 	if o.Authorized != nil {
 		r.setAuthorized(o.Authorized)
 	}
+	if o.PrefersGzip {
+		r.acceptDecodable()
+	}
 	for _, f := range rt.setHeaders {
 		r.Set(f.Name, f.Value) // in place of the gateway's own value
 	}
-	if accepted := head.Field("Accept-Encoding"); accepted != nil && o.ReadsResponse {
-		r.Set("Accept-Encoding", coding.AcceptDecodable(accepted))
+	if o.ReadsResponse {
+		r.acceptDecodable()
 	}
 	if rt.request != nil && rt.request.Headers != nil {
 		rt.request.Headers.Apply((*fields)(r), r.Values())
@@ -225,6 +229,13 @@ func (r *Request) Build(o Options) *reject.Rejection {
 		rt.response.PrepareRequest(head.HTTP.Header, (*fields)(r))
 	}
 	return nil
+}
+
+// acceptDecodable narrows the client's Accept-Encoding to gzip or no compression.
+func (r *Request) acceptDecodable() {
+	if accepted := r.Head.Field("Accept-Encoding"); accepted != nil {
+		r.Set("Accept-Encoding", coding.AcceptDecodable(accepted))
+	}
 }
 
 // target returns the request-target for the upstream: the client's path without the route's prefix, and the query.
