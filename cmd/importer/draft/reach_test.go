@@ -294,6 +294,8 @@ func TestInternalRoutesBesidePublicOnes(t *testing.T) {
 			`metrics: {address: ":9100"}`, b+"[]", a+"[websecure], tls: {}"), open, open, false, 0},
 		"a named port beside those of a container": {traefik(`web: {address: ":8000"}, in: {address: ":9100"}`,
 			b+"[]", a+"[in]"), closed, open, true, 0},
+		"an unnamed port beside web on loopback": {traefik(`web: {address: "127.0.0.1:8000"}, out: {address: ":9000"}`,
+			b+"[]", a+"[web]"), closed, open, true, 0},
 		"a port that one lacks": {traefik(`out: {address: ":81"}`, a+"[web]", b+"[web, out]"), open, open, true, 0},
 		"a port for metrics": {traefik(`web: {address: "10.0.0.5:80"}, metrics: {address: ":8082"}`, a+"[web]", b+"[]"),
 			open, open, false, 0},
@@ -376,6 +378,10 @@ func TestARouterOnAPortThatComposeDoesNotPublishIsClosed(t *testing.T) {
 		"only for UDP":         {"443", "80", `"80:80", "443:443/udp"`, closed, open},
 		"another port as 80":   {"80", "8080", `"80:8080"`, closed, closed},
 		"both are published":   {"80", "443", `"80:80", "443:443"`, open, open},
+		"beside a private one": {"80", "443", `"192.168.1.10:443:443"`, closed, closed},
+		"beside a variable":    {"80", "443", `"${IMPORT_TEST_A:-443}:${IMPORT_TEST_A:-443}"`, closed, open},
+		"by variables":         {"80", "443", `"${IMPORT_TEST_A:-80:80}", "443:443/TCP"`, open, open},
+		"by an unset variable": {"80", "443", `"80:${IMPORT_TEST_A}", "443:443"`, open, open},
 		"behind a tunnel":      {"80", "443", ``, open, open},
 		"only the dashboard's": {"80", "443", `"8081:8081"`, open, open},
 	} {
@@ -386,6 +392,22 @@ func TestARouterOnAPortThatComposeDoesNotPublishIsClosed(t *testing.T) {
 		if want := fmt.Sprintln(c.a, c.b, c.a == closed); got != want {
 			t.Errorf("%s: got %swant %sfrom\n%s", name, got, want, text)
 		}
+	}
+}
+
+func TestAPublishedPortForTCPSaysNothingAboutTheWeb(t *testing.T) {
+	d, err := imported(t, `services:
+  traefik: {command: "--entrypoints.web.address=:80 --entrypoints.ssh.address=:2222", ports: ["2222:2222"]}
+  app:
+    labels:
+      traefik.http.services.app.loadbalancer.server.port: 8000
+      traefik.http.routers.a.rule: Host('a.test')
+      traefik.http.routers.a.entrypoints: web
+      traefik.http.routers.b.rule: Host('b.test')
+`)
+	text := made(t, d, err)
+	if got := fate(t, text, "a.test/"); got != "http://app:8000" || len(protection(d)) > 0 {
+		t.Errorf("got %s and %v from\n%s", got, protection(d), text)
 	}
 }
 

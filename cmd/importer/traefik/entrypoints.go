@@ -59,17 +59,24 @@ func (m *migration) entryPoints(routers []draft.Value) {
 }
 
 // markUnpublished marks the entry points whose ports Compose does not publish, so that only other containers reach them.
-// If no router has a public port, clients come by another way, such as a tunnel, and the ports say nothing.
+// If none that is meant for routers is published, clients come by another way, such as a tunnel, and the ports say nothing.
 func (m *migration) markUnpublished(routers []draft.Value) {
 	public := m.root.Get(publicPorts)
 	public.Done()
-	hasPublicPort := func(p *entryPoint) bool { return public.Get(p.port()).Exists() }
-	if !slices.ContainsFunc(m.pointsOfAll(routers), hasPublicPort) {
+	isPublished := func(p *entryPoint) bool { return p.publishedOn != "" || public.Get(p.port()).Exists() }
+	meant := slices.DeleteFunc(m.pointsOfAll(routers), m.incidental(routers))
+	if public.Get(anyPort).Exists() || !slices.ContainsFunc(meant, isPublished) {
 		return
 	}
 	for _, p := range m.points {
-		p.unpublished = !p.unknown() && p.publishedOn == "" && !hasPublicPort(p)
+		p.unpublished = !p.unknown() && !isPublished(p)
 	}
+}
+
+// incidental returns a test for entry points that nobody has chosen for a router. These are mostly for metrics or TCP.
+func (m *migration) incidental(routers []draft.Value) func(*entryPoint) bool {
+	named := m.pointsOfAll(slices.DeleteFunc(slices.Clone(routers), namesNoPoint))
+	return func(p *entryPoint) bool { return !p.forWeb() && !p.isDefault && !slices.Contains(named, p) }
 }
 
 // pointsOfAll returns the entry points of the routers that lead to a service.
@@ -85,18 +92,15 @@ func (m *migration) pointsOfAll(routers []draft.Value) (points []*entryPoint) {
 	return points
 }
 
-// firstPoints returns the entry points of the first router that leads to a service. If that names none, an entry point
-// that no other router names counts only for lack of a usual one, since it is mostly for metrics.
+// firstPoints returns the entry points of the first router that leads to a service. Incidental ones count only if it has
+// none for the web that may be public.
 func (m *migration) firstPoints(routers []draft.Value) []*entryPoint {
 	first := slices.IndexFunc(routers, func(r draft.Value) bool { return !isBuiltIn(r) })
 	points := m.pointsOf(routers[max(first, 0)])
-	if !slices.ContainsFunc(points, (*entryPoint).forWeb) {
+	if !slices.ContainsFunc(points, func(p *entryPoint) bool { return p.forWeb() && !p.isInternal() }) {
 		return points
 	}
-	named := m.pointsOfAll(slices.DeleteFunc(slices.Clone(routers), namesNoPoint))
-	return slices.DeleteFunc(points, func(p *entryPoint) bool {
-		return !p.forWeb() && !p.isDefault && !slices.Contains(named, p)
-	})
+	return slices.DeleteFunc(points, m.incidental(routers))
 }
 
 func namesNoPoint(r draft.Value) bool { return len(r.Get("entryPoints").Texts()) == 0 }

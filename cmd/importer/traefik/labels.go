@@ -16,6 +16,7 @@ import (
 // static one in the arguments and the environment of Traefik.
 func fromLabels(file string, root draft.Value) (draft.Value, []draft.Remark) {
 	c := compose{tree: draft.Mapping(1), values: draft.NewVariables(file, reference), exposed: true}
+	c.silentValues = draft.NewVariables(file, reference)
 	containers := root.Get("services").Members()
 	for _, container := range containers {
 		c.static(container)
@@ -34,6 +35,8 @@ type compose struct {
 	values  *draft.Variables
 	exposed bool // containers need no traefik.enable
 	remarks []draft.Remark
+
+	silentValues *draft.Variables // for texts that are not in the result, so that an unset variable needs no remark
 }
 
 // pair is a label, or a variable of the environment.
@@ -113,8 +116,11 @@ const (
 	privatePorts = "ports" // published only on an address that may not be public, which is the value
 )
 
+// anyPort stands for a port that cannot be read, such as a variable without a value.
+const anyPort = "any"
+
 // portWithHost matches an entry of ports such as 127.0.0.1:8080:80, with the host as its group.
-var portWithHost = regexp.MustCompile(`^\[?(.+?)\]?:[^:]*:[^:/]+(?:/tcp)?$`)
+var portWithHost = regexp.MustCompile(`^\[?(.+?)\]?:[^:]*:[^:]+$`)
 
 // addPorts fills [publicPorts] and [privatePorts] from the entries of ports.
 func (c *compose) addPorts(entries []draft.Value) {
@@ -139,19 +145,20 @@ func (c *compose) addPorts(entries []draft.Value) {
 
 // published returns the host of an entry of ports, and the container's TCP ports in it.
 func (c *compose) published(entry draft.Value) (host string, ports []string) {
-	protocol := cmp.Or(entry.Get("protocol").Text(), "tcp")
-	text := cmp.Or(entry.Text(), entry.Get("host_ip").Text()+"::"+entry.Get("target").Text()+"/"+protocol)
-	if portWithHost.MatchString(reference.ReplaceAllString(text, "0")) { // else its variables need no remark
-		text = c.values.Expand(text)
-		if match := portWithHost.FindStringSubmatch(text); match != nil {
-			host = match[1]
-		}
-	}
-	inner := strings.TrimSuffix(text[strings.LastIndexByte(text, ':')+1:], "/tcp")
-	from, to, _ := strings.Cut(inner, "-")
-	first, err := strconv.ParseUint(from, 10, 16)
-	if err != nil || strings.Contains(inner, "/") {
+	long := entry.Get("host_ip").Text() + "::" + entry.Get("target").Text() + "/" + entry.Get("protocol").Text()
+	text := cmp.Or(entry.Text(), long)
+	expanded, protocol, _ := strings.Cut(c.silentValues.Expand(text), "/")
+	if protocol != "" && !strings.EqualFold(protocol, "tcp") {
 		return "", nil
+	}
+	if match := portWithHost.FindStringSubmatch(expanded); match != nil {
+		host = match[1]
+		c.values.Expand(text) // for the remark
+	}
+	from, to, _ := strings.Cut(expanded[strings.LastIndexByte(expanded, ':')+1:], "-")
+	first, err := strconv.ParseUint(from, 10, 16)
+	if err != nil {
+		return "", []string{anyPort}
 	}
 	last, _ := strconv.ParseUint(to, 10, 16) // 0 without a range
 	for port := first; port <= max(first, last); port++ {
