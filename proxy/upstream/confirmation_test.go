@@ -16,7 +16,8 @@ import (
 // container is a service with one name and one address, for a bubble of synctest.
 type container struct {
 	dns      names
-	domain   names         // responds to the full name
+	domain   names // responds to the canonical name
+	isAlias  atomic.Bool
 	silent   atomic.Bool   // the resolver does not respond
 	errno    atomic.Uint32 // of new connections; 0: they succeed
 	delay    atomic.Int64  // of new connections
@@ -25,13 +26,15 @@ type container struct {
 	address  *Endpoint
 }
 
-const fullName = "app.shop.svc.cluster.local."
+const (
+	fullName    = "app.shop.svc.cluster.local."
+	aliasTarget = "lb.example."
+)
 
 func startContainer(t *testing.T, url string, settings conf.Service) *container {
 	c := new(container)
 	c.dns.set("127.0.0.1")
-	findFullName := func(context.Context, string) (string, error) { return fullName, nil }
-	c.registry = running(t, Options{Resolve: c.resolve, FullName: findFullName, Dial: c.dial})
+	c.registry = running(t, Options{Resolve: c.resolve, CanonicalName: c.canonicalName, Dial: c.dial})
 	c.service = use(t, c.registry, settings, url)
 	synctest.Wait()
 	c.address = c.service.Pick(0, nil)
@@ -43,10 +46,17 @@ func (c *container) resolve(ctx context.Context, network, host string) ([]netip.
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	if host == fullName {
+	if host == fullName || host == aliasTarget {
 		return c.domain.Resolve(ctx, network, host)
 	}
 	return c.dns.Resolve(ctx, network, host)
+}
+
+func (c *container) canonicalName(context.Context, string) (string, error) {
+	if c.isAlias.Load() {
+		return aliasTarget, nil
+	}
+	return fullName, nil
 }
 
 func (c *container) dial(ctx context.Context, _, address string) (net.Conn, error) {
@@ -78,6 +88,10 @@ func TestWhenAnUnconfirmedAddressIsDropped(t *testing.T) {
 	failing := func(c *container) { c.dns.fail("ip4", "ip6") }
 	failingFor6 := func(c *container) { c.dns.fail("ip6") }
 	domainFails := func(c *container) { c.domain.fail("ip4", "ip6") }
+	becomesAlias := func(c *container) {
+		c.isAlias.Store(true)
+		c.dns.set("127.0.0.1", "127.0.0.2")
+	}
 	silent := func(c *container) { c.silent.Store(true) }
 	refused := func(c *container) { c.failOnce(syscall.ECONNREFUSED) }
 	stops := func(c *container) { c.errno.Store(uint32(syscall.EHOSTUNREACH)) }
@@ -102,6 +116,7 @@ func TestWhenAnUnconfirmedAddressIsDropped(t *testing.T) {
 		{"unknown, and IPv6 fails", steps{unknown, failingFor6, seconds(31)}, false},
 		{"an outage behind the search list", steps{domainFails, unknown, seconds(120)}, true},
 		{"refused in such an outage", steps{domainFails, unknown, seconds(6), refused}, false},
+		{"a deleted alias whose target fails", steps{becomesAlias, seconds(6), domainFails, unknown, seconds(36)}, false},
 		{"a long outage", steps{failing, seconds(120)}, true},
 		{"replaced in an outage, without requests", steps{failing, seconds(6), stops, seconds(6), otherStarts}, false},
 		{"refused, then unknown", steps{refused, unknown, seconds(6)}, false},

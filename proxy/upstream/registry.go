@@ -25,9 +25,8 @@ type Options struct {
 	// Resolve looks up the addresses of a name; network is ip4 or ip6. nil: the system's resolver, or no
 	// lookups if Dial is set, which then gets the name.
 	Resolve func(ctx context.Context, network, host string) ([]netip.Addr, error)
-	// FullName returns the name, with a final dot, under which Resolve finds a host in the search list. It is set with
-	// the default of Resolve, and may be nil.
-	FullName func(ctx context.Context, host string) (string, error)
+	// CanonicalName is [net.Resolver.LookupCNAME]. It is set with the default of Resolve, and may be nil.
+	CanonicalName func(ctx context.Context, host string) (string, error)
 	// Log receives changes of health and ejections. nil: discarded.
 	Log *slog.Logger
 	// IdleTimeout closes connections that have been idle for longer, whatever the upstream announces. Default:
@@ -68,7 +67,7 @@ func NewRegistry(o Options) *Registry {
 		o.Dial = new(net.Dialer).DialContext
 		if o.Resolve == nil {
 			o.Resolve = net.DefaultResolver.LookupNetIP
-			o.FullName = net.DefaultResolver.LookupCNAME
+			o.CanonicalName = net.DefaultResolver.LookupCNAME
 		}
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))

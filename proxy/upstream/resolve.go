@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -28,7 +29,8 @@ const (
 // followDNS looks up the name of e regularly and updates its addresses, until ctx ends.
 func (e *Endpoint) followDNS(ctx context.Context) {
 	failed := false
-	fullName, hasAsked := "", false
+	var fullName string
+	var lastFound []netip.Addr
 	for {
 		found := e.reg.lookupBoth(ctx, e.name, fullName)
 		if ctx.Err() != nil {
@@ -42,11 +44,10 @@ func (e *Endpoint) followDNS(ctx context.Context) {
 		failed = err != nil
 		e.reg.resolved(e, found)
 		e.probeUnconfirmed(ctx, found)
-		isFound := len(found.addresses) > 0
-		if isFound && !hasAsked { // it may come back in another domain
-			fullName = cmp.Or(e.reg.fullName(ctx, e.name), fullName)
+		if len(found.addresses) > 0 && !slices.Equal(found.addresses, lastFound) { // they may be from another domain
+			lastFound = found.addresses
+			fullName = e.reg.fullName(ctx, e.name)
 		}
-		hasAsked = isFound
 		if wait.Sleep(ctx, minLookupInterval) != nil {
 			return
 		}
@@ -101,15 +102,20 @@ func (r *Registry) lookupBoth(ctx context.Context, name, fullName string) *looku
 	return l
 }
 
-// fullName returns the result of [Options.FullName], or "".
+// fullName returns a name with the domain of the search list in which it is found. It returns "" if that is not known, and
+// a failure of the domain then counts as a name that does not exist.
 func (r *Registry) fullName(ctx context.Context, name string) string {
-	if r.opts.FullName == nil {
+	if r.opts.CanonicalName == nil {
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, minLookupInterval) // the next lookup waits for it
 	defer cancel()
-	full, _ := r.opts.FullName(ctx, name) // without it, a failure in the search list counts as an unknown name
-	return full
+	canonical, err := r.opts.CanonicalName(ctx, name)
+	isAlias := !strings.HasPrefix(strings.ToLower(canonical), strings.ToLower(name)+".")
+	if err != nil || isAlias { // the target of an alias says nothing about the alias
+		return ""
+	}
+	return canonical
 }
 
 // lookup returns the addresses of one family. It is no error if the resolver says that there are none.
