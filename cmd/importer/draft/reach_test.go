@@ -373,17 +373,17 @@ func TestARouterOnAPortThatComposeDoesNotPublishIsClosed(t *testing.T) {
 `
 	const open, closed = "http://app:8000", "401 import:review"
 	for name, c := range map[string]struct{ in, out, ports, a, b string }{
-		"on loopback":          {"80", "443", `"127.0.0.1:80:80", "443:443"`, closed, open},
-		"not at all":           {"80", "443", `"443:443"`, closed, open},
-		"only for UDP":         {"443", "80", `"80:80", "443:443/udp"`, closed, open},
-		"another port as 80":   {"80", "8080", `"80:8080"`, closed, closed},
-		"both are published":   {"80", "443", `"80:80", "443:443"`, open, open},
-		"beside a private one": {"80", "443", `"192.168.1.10:443:443"`, closed, closed},
-		"beside a variable":    {"80", "443", `"${IMPORT_TEST_A:-443}:${IMPORT_TEST_A:-443}"`, closed, open},
-		"by variables":         {"80", "443", `"${IMPORT_TEST_A:-80:80}", "443:443/TCP"`, open, open},
-		"by an unset variable": {"80", "443", `"80:${IMPORT_TEST_A}", "443:443"`, open, open},
-		"behind a tunnel":      {"80", "443", ``, open, open},
-		"only the dashboard's": {"80", "443", `"8081:8081"`, open, open},
+		"on loopback":              {"80", "443", `"127.0.0.1:80:80", "443:443"`, closed, open},
+		"not at all":               {"80", "443", `"443:443"`, closed, open},
+		"only for UDP":             {"443", "80", `"80:80", "443:443/udp"`, closed, open},
+		"another port as 80":       {"80", "8080", `"80:8080"`, closed, closed},
+		"both are published":       {"80", "443", `"80:80", "443:443"`, open, open},
+		"beside a private one":     {"80", "443", `"192.168.1.10:443:443"`, closed, closed},
+		"beside a variable":        {"80", "443", `"${IMPORT_TEST_A:-443}:${IMPORT_TEST_A:-443}"`, closed, open},
+		"by variables":             {"80", "443", `"${IMPORT_TEST_A:-80:80}", "443:443/TCP"`, open, open},
+		"beside an unset variable": {"80", "443", `"${IMPORT_TEST_A}:${IMPORT_TEST_A}", "443:443"`, closed, open},
+		"behind a tunnel":          {"80", "443", ``, open, open},
+		"only the dashboard's":     {"80", "443", `"8081:8081"`, open, open},
 	} {
 		d, err := imported(t, strings.NewReplacer("IN", c.in, "OUT", c.out, "PORTS", c.ports).Replace(file))
 		text := made(t, d, err)
@@ -395,19 +395,21 @@ func TestARouterOnAPortThatComposeDoesNotPublishIsClosed(t *testing.T) {
 	}
 }
 
-func TestAPublishedPortForTCPSaysNothingAboutTheWeb(t *testing.T) {
-	d, err := imported(t, `services:
-  traefik: {command: "--entrypoints.web.address=:80 --entrypoints.ssh.address=:2222", ports: ["2222:2222"]}
+func TestAnEntryPointThatNoRouterNamesBringsClientsOnlyOnAPortOfTheWeb(t *testing.T) {
+	for published, want := range map[string]string{"2222:2222": "http://app:8000", "80:2222": "401 import:review"} {
+		d, err := imported(t, `services:
+  traefik: {command: "--entrypoints.in.address=:80 --entrypoints.other.address=:2222", ports: ["`+published+`"]}
   app:
     labels:
       traefik.http.services.app.loadbalancer.server.port: 8000
       traefik.http.routers.a.rule: Host('a.test')
-      traefik.http.routers.a.entrypoints: web
+      traefik.http.routers.a.entrypoints: in
       traefik.http.routers.b.rule: Host('b.test')
 `)
-	text := made(t, d, err)
-	if got := fate(t, text, "a.test/"); got != "http://app:8000" || len(protection(d)) > 0 {
-		t.Errorf("got %s and %v from\n%s", got, protection(d), text)
+		text := made(t, d, err)
+		if got := fate(t, text, "a.test/"); got != want {
+			t.Errorf("%s: got %s, want %s from\n%s", published, got, want, text)
+		}
 	}
 }
 

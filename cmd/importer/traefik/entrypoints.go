@@ -64,8 +64,11 @@ func (m *migration) markUnpublished(routers []draft.Value) {
 	public := m.root.Get(publicPorts)
 	public.Done()
 	isPublished := func(p *entryPoint) bool { return p.publishedOn != "" || public.Get(p.port()).Exists() }
-	meant := slices.DeleteFunc(m.pointsOfAll(routers), m.incidental(routers))
-	if public.Get(anyPort).Exists() || !slices.ContainsFunc(meant, isPublished) {
+	isIncidental := m.incidental(routers)
+	bringsClients := func(p *entryPoint) bool {
+		return public.Get(p.port()).Bool(false) || (isPublished(p) && !isIncidental(p))
+	}
+	if !slices.ContainsFunc(m.pointsOfAll(routers), bringsClients) {
 		return
 	}
 	for _, p := range m.points {

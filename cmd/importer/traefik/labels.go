@@ -112,59 +112,67 @@ func (c *compose) static(container draft.Value) {
 
 // Sections of the tree that Traefik has not. Their keys are ports of its container.
 const (
-	publicPorts  = "publicports"
-	privatePorts = "ports" // published only on an address that may not be public, which is the value
+	publicPorts  = "publicports" // the value is true if the host's port is 80 or 443
+	privatePorts = "ports"       // published only on an address that may not be public, which is the value
 )
-
-// anyPort stands for a port that cannot be read, such as a variable without a value.
-const anyPort = "any"
 
 // portWithHost matches an entry of ports such as 127.0.0.1:8080:80, with the host as its group.
 var portWithHost = regexp.MustCompile(`^\[?(.+?)\]?:[^:]*:[^:]+$`)
 
 // addPorts fills [publicPorts] and [privatePorts] from the entries of ports.
 func (c *compose) addPorts(entries []draft.Value) {
-	public := map[string]bool{}
+	public, asSite := map[string]bool{}, map[string]bool{}
 	for _, entry := range entries {
-		host, ports := c.published(entry)
-		for _, port := range ports {
-			public[port] = public[port] || draft.ReachOf(host) == draft.Public
+		p := c.published(entry)
+		for _, port := range p.inner {
+			public[port] = public[port] || draft.ReachOf(p.host) == draft.Public
+			asSite[port] = asSite[port] || p.outer == "80" || p.outer == "443"
 		}
 	}
 	for _, entry := range entries {
-		host, ports := c.published(entry)
-		for _, port := range ports {
+		p := c.published(entry)
+		for _, port := range p.inner {
 			if public[port] {
-				set(c.tree, []string{publicPorts, port}, "true", entry.Source().Line)
+				set(c.tree, []string{publicPorts, port}, strconv.FormatBool(asSite[port]), entry.Source().Line)
 			} else {
-				set(c.tree, []string{privatePorts, port}, host, entry.Source().Line)
+				set(c.tree, []string{privatePorts, port}, p.host, entry.Source().Line)
 			}
 		}
 	}
 }
 
-// published returns the host of an entry of ports, and the container's TCP ports in it.
-func (c *compose) published(entry draft.Value) (host string, ports []string) {
-	long := entry.Get("host_ip").Text() + "::" + entry.Get("target").Text() + "/" + entry.Get("protocol").Text()
+// publication is an entry of ports.
+type publication struct {
+	host, outer string   // the host's address and port; "": any
+	inner       []string // the container's TCP ports; none if they cannot be read
+}
+
+func (c *compose) published(entry draft.Value) (p publication) {
+	field := func(name string) string { return entry.Get(name).Text() }
+	long := field("host_ip") + ":" + field("published") + ":" + field("target") + "/" + field("protocol")
 	text := cmp.Or(entry.Text(), long)
 	expanded, protocol, _ := strings.Cut(c.silentValues.Expand(text), "/")
 	if protocol != "" && !strings.EqualFold(protocol, "tcp") {
-		return "", nil
+		return p
 	}
 	if match := portWithHost.FindStringSubmatch(expanded); match != nil {
-		host = match[1]
-		c.values.Expand(text) // for the remark
+		p.host = match[1]
 	}
-	from, to, _ := strings.Cut(expanded[strings.LastIndexByte(expanded, ':')+1:], "-")
+	parts := strings.Split(":"+expanded, ":")
+	p.outer = parts[len(parts)-2]
+	from, to, _ := strings.Cut(parts[len(parts)-1], "-")
 	first, err := strconv.ParseUint(from, 10, 16)
+	if err != nil || p.host != "" {
+		c.values.Expand(text) // a variable without a value matters here, and gets its remark
+	}
 	if err != nil {
-		return "", []string{anyPort}
+		return p
 	}
 	last, _ := strconv.ParseUint(to, 10, 16) // 0 without a range
 	for port := first; port <= max(first, last); port++ {
-		ports = append(ports, strconv.FormatUint(port, 10))
+		p.inner = append(p.inner, strconv.FormatUint(port, 10))
 	}
-	return host, ports
+	return p
 }
 
 // labels adds what the labels of a container say.
