@@ -30,7 +30,7 @@ response to GET /apisix/admin/consumers; Tyk's response to GET /tyk/keys; or CSV
 name, and key or hash. A consumer becomes a tenant. Flags apply to all keys, unless the file says
 otherwise. Keys that exist already stay as they are, so the command can be repeated.
 First delete the rows of revoked, disabled and expired keys, or they become valid again. That includes
-keys that you have revoked in sluice since an earlier import.`
+keys that you have revoked here since an earlier import.`
 	cmd.Example = `  sluice key import kong.yaml
   sluice key import tyk-keys.json --tenant acme --hash murmur128 --route '/api/*'`
 	tenant := cmd.Flags().String("tenant", "", "tenant of the keys for which the file names none")
