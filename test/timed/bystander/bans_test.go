@@ -13,7 +13,7 @@ import (
 	"sluice/test/internal/production"
 )
 
-// This file has the disturbances that end in an automatic ban, which must hit nobody else.
+// This file has the disturbances that reach the detector's thresholds. An automatic ban must hit nobody else.
 
 // startAccountService starts a service with users and passwords of its own, and returns the edits that add it.
 func startAccountService(t *testing.T) []production.Edit {
@@ -84,13 +84,16 @@ func guessInOffice(a *actor) {
 	work()
 }
 
-// syncForTwo is a partner's machine client. The records of one of its two customers trip a false positive.
+// syncForTwo is a partner's machine client. The records of one of its two customers trip a false positive more often
+// than a ban would need. Content bans no subject, so the client keeps working for both.
 func syncForTwo(a *actor) {
 	workingFor := func(customer string) testkit.Option {
 		return testkit.Bearer(a.Token(issuer.Claims{Tenant: a.tenant(customer), Subject: a.tenant("partner") + "@clients"}))
 	}
 	troubled, from := workingFor("troubled"), a.address(customers)
-	a.untilBanned(from, get("/account", troubled), func() { a.burst(from, 3, 5, postFalsePositive(troubled)) })
+	a.wantOnly(a.burst(from, 3, 30, postFalsePositive(troubled)), http.StatusForbidden)
+	a.outlastDetector()
+	a.wantOnly(a.burst(from, 3, 2, get("/account", troubled)), http.StatusOK)
 	a.wantOnly(a.burst(from, 3, 2, get("/items", workingFor("untroubled"))), http.StatusOK)
 }
 
