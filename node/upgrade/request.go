@@ -29,7 +29,8 @@ func Request(ctx context.Context, w io.Writer, doc *conf.Document, pid int) (*At
 	if err != nil {
 		return nil, fmt.Errorf("read the record of upgrades: %w", err)
 	}
-	if err := signalGateway(pid, syscall.SIGHUP); err != nil {
+	// Another upgrade may have ended the process since its id was read. The loop then finds its successor.
+	if err := signalGateway(pid, syscall.SIGHUP); err != nil && !errors.Is(err, syscall.ESRCH) {
 		return nil, err
 	}
 	reported := ""
@@ -64,7 +65,7 @@ func Request(ctx context.Context, w io.Writer, doc *conf.Document, pid int) (*At
 			if err != nil || other == pid {
 				return nil, fmt.Errorf("process %d has ended, and no other serves; its log says why", pid)
 			}
-			pid = other
+			pid, ended = other, time.Time{}
 			if ticket == 0 { // the signal reached the old process too late, and the new one does not know about it
 				if err := signalGateway(pid, syscall.SIGHUP); err != nil {
 					return nil, err

@@ -15,6 +15,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/atomicfile"
+	"sluice/internal/testkit/long"
 )
 
 // TestUpgradeWaitsForASuccessorsFiles: it is not a failure when the old process ends before the new one has
@@ -60,6 +61,42 @@ func TestUpgradeWaitsForASuccessorsFiles(t *testing.T) {
 	}
 	if ws, ok := old.ProcessState.Sys().(syscall.WaitStatus); !ok || ws.Signal() != syscall.SIGHUP {
 		t.Errorf("the old process ended by %v", old.ProcessState)
+	}
+}
+
+// Another upgrade can end the process between the reading of its id and the signal.
+func TestUpgradeGoesToTheSuccessorOfAnEndedProcess(t *testing.T) {
+	long.Test(t)
+	heard := make(chan os.Signal, 1)
+	signal.Notify(heard, syscall.SIGHUP) // or a child may inherit that it is ignored
+	defer signal.Stop(heard)
+	ended := exec.Command("true")
+	if err := ended.Run(); err != nil {
+		t.Fatal(err)
+	}
+	successor := exec.Command("sleep", "600")
+	successor.Args[0] = "serve"
+	if err := successor.Start(); err != nil {
+		t.Fatal(err)
+	}
+	doc := &conf.Document{Node: conf.Node{DataDir: t.TempDir()}}
+	written := make(chan error, 1)
+	go func() {
+		successor.Wait() // it ends by the signal
+		written <- servedHistory(successor.Process.Pid, os.Getpid()).write(historyFile(doc.Node.DataDir))
+	}()
+	defer func() {
+		successor.Process.Kill() // it may have ended
+		if err := <-written; err != nil {
+			t.Error(err)
+		}
+	}()
+	if err := atomicfile.Write(PIDFile(doc), []byte(strconv.Itoa(successor.Process.Pid)+"\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	attempt, err := Request(t.Context(), new(bytes.Buffer), doc, ended.Process.Pid)
+	if err != nil || attempt.From != successor.Process.Pid {
+		t.Errorf("got %+v and %v, want an upgrade of process %d", attempt, err, successor.Process.Pid)
 	}
 }
 
