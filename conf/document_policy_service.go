@@ -1,10 +1,5 @@
 package conf
 
-import (
-	"regexp"
-	"strings"
-)
-
 // PolicyOpenAPI is the OpenAPI document of a Service of Kubernetes. It can come only from the Service's own pods.
 type PolicyOpenAPI struct {
 	// Path at which the pods serve the document; auto: /openapi.json.
@@ -28,14 +23,10 @@ type PolicyOpenAPI struct {
 
 // OfService returns the settings for a discovered service, whose URL is a path.
 func (o *PolicyOpenAPI) OfService() *OpenAPI {
-	path := o.URL
-	if path == "auto" {
-		path = "/openapi.json"
-	}
-	return &OpenAPI{URL: path, Validate: o.Validate, Undocumented: o.Undocumented, Errors: o.Errors, Refresh: o.Refresh}
+	s := &OpenAPI{URL: o.URL, Validate: o.Validate, Undocumented: o.Undocumented, Errors: o.Errors, Refresh: o.Refresh}
+	s.URL = s.Path()
+	return s
 }
-
-var documentPath = regexp.MustCompile(`^(?:/[\w.~-]+)+/?(?:\?[\w.~=&-]*)?$`)
 
 // serviceSettingsOfPolicy checks the keys of a RoutePolicy that are about Services.
 func (v *validator) serviceSettingsOfPolicy(path string, rt *Route) {
@@ -44,7 +35,7 @@ func (v *validator) serviceSettingsOfPolicy(path string, rt *Route) {
 	if o == nil || o.URL == "auto" || v.broken(path+".openapi") {
 		return
 	}
-	if len(o.URL) > 256 || !documentPath.MatchString(o.URL) || strings.Contains(o.URL, "..") {
+	if !isDocumentPath(o.URL) {
 		v.invalid(path+".openapi.url", o.URL, "is not a path at the pods of the Service",
 			"write auto, or a path of up to 256 characters such as /v3/api-docs")
 	}

@@ -1,5 +1,7 @@
 package conf
 
+import "strings"
+
 // Service is a named group of instances that can serve the same requests.
 type Service struct {
 	// Base URLs.
@@ -61,7 +63,7 @@ type Service struct {
 	// How the certificates of https instances are verified.
 	TLS *UpstreamTLS `yaml:"tls"`
 
-	// The service's OpenAPI document, against which requests are checked: auto, or a URL, or a mapping.
+	// The service's OpenAPI document, against which requests are checked: auto, a path, a URL or a mapping.
 	OpenAPI *OpenAPI `yaml:"openapi"`
 
 	Discovered bool `json:"-"` // the upstreams are those of EndpointSlices, so there may be none
@@ -242,7 +244,8 @@ type UpstreamTLS struct {
 
 // OpenAPI is where a service's API description is.
 type OpenAPI struct {
-	// URL of the document; auto: /openapi.json of the service's instances, as FastAPI serves it.
+	// Path at which the service's instances serve the document, such as /api/v1/openapi.json, or its URL.
+	// auto: /openapi.json, as FastAPI serves it.
 	URL string `yaml:"url" short:"true"`
 
 	// File with the document, instead of a URL, as JSON or YAML; read again when it is replaced.
@@ -263,4 +266,15 @@ type OpenAPI struct {
 
 	// How often sluice checks whether the document has changed.
 	Refresh Duration `yaml:"refresh" min:"1s" max:"24h" default:"30s"`
+}
+
+// Path returns the path at which the service's instances serve the document, or "" if it has a URL or a file.
+func (o *OpenAPI) Path() string {
+	switch {
+	case o.URL == "auto":
+		return "/openapi.json"
+	case strings.HasPrefix(o.URL, "/"):
+		return o.URL
+	}
+	return ""
 }

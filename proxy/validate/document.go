@@ -76,15 +76,15 @@ func (o Opener) locate(name string, s *conf.Service) (from openapi.Location, err
 	case s.Discovered: // its URL is a path
 		from.URLs, from.Current = []string{settings.URL}, o.AtPods(name, settings.URL)
 	case settings.File != "":
-	case settings.URL == "auto":
+	case settings.Path() != "":
 		for _, u := range s.Upstreams {
-			from.URLs = append(from.URLs, strings.TrimSuffix(u.URL, "/")+"/openapi.json")
+			from.URLs = append(from.URLs, openapi.URLAt(u.URL, settings.Path()))
 		}
 		from.Host = s.Host
 	default:
 		from.URLs = []string{settings.URL}
 	}
-	secure := settings.URL == "auto" && len(from.URLs) > 0 && strings.HasPrefix(from.URLs[0], "https://")
+	secure := settings.Path() != "" && len(from.URLs) > 0 && strings.HasPrefix(from.URLs[0], "https://")
 	secure = secure || (s.Discovered && s.TLS != nil)
 	if secure && o.TLS != nil {
 		from.TLS, err = o.TLS(*cmp.Or(s.TLS, new(conf.UpstreamTLS)), "")

@@ -44,6 +44,24 @@ type Location struct {
 	Current func() []string
 }
 
+// URLAt returns the URL of a path at an instance of a service. At a Unix socket, whose own path has no colon, that is
+// unix://SOCKET:PATH.
+func URLAt(instance, path string) string {
+	if strings.HasPrefix(instance, "unix://") {
+		return instance + ":" + path
+	}
+	return strings.TrimSuffix(instance, "/") + path
+}
+
+// cutSocket splits what URLAt returns for a Unix socket.
+func cutSocket(url string) (socket, path string, isSocket bool) {
+	rest, isSocket := strings.CutPrefix(url, "unix://")
+	if !isSocket {
+		return "", "", false
+	}
+	return strings.Cut(rest, ":")
+}
+
 func (l *Location) same(p *Location) bool {
 	return l.Service == p.Service && l.File == p.File && slices.Equal(l.URLs, p.URLs) && l.Interval == p.Interval
 }
@@ -302,17 +320,17 @@ func (l *Location) getFirst(
 }
 
 // clientFor returns a client, and the URL as it needs it. It follows no redirects: a service must not send the gateway
-// to another host. In unix://SOCKET/FILE, which only the configuration file may cause, FILE has no slash.
+// to another host. Only the configuration file may name a Unix socket.
 func (l *Location) clientFor(url string) (*http.Client, string) {
 	o := callout.Options{TLSConfig: l.TLS, Direct: true}
-	rest, isSocket := strings.CutPrefix(url, "unix://")
+	socket, path, isSocket := cutSocket(url)
 	if !isSocket || l.Current != nil {
 		return callout.NewClient(o), url
 	}
 	o.Dial = func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "unix", filepath.Dir(rest))
+		return new(net.Dialer).DialContext(ctx, "unix", socket)
 	}
-	return callout.NewClient(o), "http://localhost/" + filepath.Base(rest)
+	return callout.NewClient(o), "http://localhost" + path
 }
 
 func (l *Location) get(

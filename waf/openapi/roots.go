@@ -108,8 +108,14 @@ func (l *Library) possibleMount(s *Source) string {
 // withoutPrefix removes an escaped prefix from the paths of URLs, and leaves out those that lack it.
 func withoutPrefix(urls []string, prefix string) (shortened []string) {
 	for _, address := range urls {
+		if socket, path, isSocket := cutSocket(address); isSocket {
+			if strings.HasPrefix(path, prefix+"/") {
+				shortened = append(shortened, URLAt("unix://"+socket, path[len(prefix):]))
+			}
+			continue
+		}
 		u, err := url.Parse(address)
-		if err != nil || u.Scheme == "unix" || !strings.HasPrefix(u.EscapedPath(), prefix+"/") {
+		if err != nil || !strings.HasPrefix(u.EscapedPath(), prefix+"/") {
 			continue
 		}
 		u.RawPath = u.EscapedPath()[len(prefix):]

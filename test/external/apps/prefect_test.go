@@ -19,7 +19,7 @@ var prefect = application{
 		{productionFile, "waf.exclude", "{argument: json.data.value, tag: attack-sqli}", "A secret may contain quotes"},
 		{productionFile, "services.app.health.timeout", "1m", "On a busy machine, Prefect stalls for more than 2 s"},
 		{productionFile, "services.app.health.interval", "1m", "Checks must not overlap, so a failure shows later"},
-		{productionFile, "services.app.openapi.url", serviceURL + "/api/openapi.json", "The API has its own document"},
+		{productionFile, "services.app.openapi.url", "/api/openapi.json", "The API has its own document"},
 	},
 	fields: []field{
 		{"POST", "/api/flows/", `{"name": "VALUE"}`},
