@@ -66,7 +66,7 @@ func (l *Listeners) newConnLimiter(address string) *connlimit.Limiter {
 	})
 }
 
-// Collect emits the metrics of the connection limiters.
+// Collect emits the metrics of connections and their handshakes.
 func (l *Listeners) Collect(emit telemetry.Emit) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -74,6 +74,9 @@ func (l *Listeners) Collect(emit telemetry.Emit) {
 		emit("sluice_connections", float64(o.limiter.Open()), address, "tcp")
 		for reason, n := range o.limiter.Refused() {
 			emit("sluice_connections_refused_total", float64(n), address, reason)
+		}
+		if o.conf.TLS != nil {
+			o.handshakes.collect(emit, address)
 		}
 	}
 }

@@ -53,12 +53,14 @@ type listener struct {
 	server  *httpserver.Server
 	handler *listenerHandler // of server
 
+	handshakes *handshakes
+
 	stopping atomic.Bool   // Serve is expected to end
 	ended    chan struct{} // closed when Serve has ended
 }
 
-func newListener(c conf.Listener, socket net.Listener, g *connlimit.Limiter) *listener {
-	return &listener{conf: c, socket: socket, limiter: g, ended: make(chan struct{})}
+func newListener(c conf.Listener, socket net.Listener, g *connlimit.Limiter, h *handshakes) *listener {
+	return &listener{conf: c, socket: socket, limiter: g, handshakes: h, ended: make(chan struct{})}
 }
 
 // NewListeners returns listeners of which none is open.
@@ -109,7 +111,7 @@ func (l *Listeners) Prepare(doc *conf.Document) (*Prepared, conf.Problems) {
 			fault(i, "address", err)
 			continue
 		}
-		p.opened[c.Address] = newListener(c, socket, l.newConnLimiter(c.Address))
+		p.opened[c.Address] = newListener(c, socket, l.newConnLimiter(c.Address), newHandshakes())
 	}
 	if len(problems) > 0 {
 		p.Close()
@@ -212,7 +214,7 @@ func (l *Listeners) renew(o *listener, c conf.Listener) (*listener, error) {
 		return nil, err
 	}
 	l.retire(o)
-	return newListener(c, socket, o.limiter), nil
+	return newListener(c, socket, o.limiter, o.handshakes), nil
 }
 
 // serve starts the server of o.

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"log/slog"
 	"net/http"
-	"strings"
 	"time"
 
 	"sluice/proxy/inbound"
@@ -19,19 +18,19 @@ import (
 func (l *Listeners) newServer(o *listener) *httpserver.Server {
 	o.handler = l.gateway.listenerHandler(o.conf.Address)
 	s := &httpserver.Server{
-		Handler:         o.handler,
-		Limits:          h1.Limits{HeadBytes: int(o.conf.MaxHeader)},
-		HeaderTimeout:   o.conf.Timeout.Header.Std(),
-		IdleTimeout:     o.conf.Timeout.Idle.Std(),
-		BodyRate:        cmp.Or(int(o.conf.MinRate), -1),
-		BodyGrace:       o.conf.Timeout.Body.Std(),
-		WriteTimeout:    o.conf.Timeout.Write.Std(),
-		BadRequest:      o.handler.rejectUnparsed,
-		MaxStreams:      o.conf.MaxStreams,
-		Memory:          &l.gateway.memory,
-		H2C:             o.conf.TLS == nil,
-		ErrorLog:        slog.NewLogLogger(l.log.Handler(), slog.LevelDebug),
-		HandshakeFailed: l.reportOldClients(o.conf.Address),
+		Handler:        o.handler,
+		Limits:         h1.Limits{HeadBytes: int(o.conf.MaxHeader)},
+		HeaderTimeout:  o.conf.Timeout.Header.Std(),
+		IdleTimeout:    o.conf.Timeout.Idle.Std(),
+		BodyRate:       cmp.Or(int(o.conf.MinRate), -1),
+		BodyGrace:      o.conf.Timeout.Body.Std(),
+		WriteTimeout:   o.conf.Timeout.Write.Std(),
+		BadRequest:     o.handler.rejectUnparsed,
+		MaxStreams:     o.conf.MaxStreams,
+		Memory:         &l.gateway.memory,
+		H2C:            o.conf.TLS == nil,
+		ErrorLog:       slog.NewLogLogger(l.log.Handler(), slog.LevelDebug),
+		HandshakeEnded: l.observeHandshakes(o),
 	}
 	if o.conf.Timeout.Idle == 0 {
 		s.IsProxy = func(remote string) bool { return o.limiter.IsProxy(inbound.ParsePeer(remote)) }
@@ -40,22 +39,6 @@ func (l *Listeners) newServer(o *listener) *httpserver.Server {
 		s.TLSConfig = o.tlsConfig()
 	}
 	return s
-}
-
-// reportOldClients returns a function that warns, at most once an hour, of clients that have only old cipher suites.
-// They get no response that could explain it.
-func (l *Listeners) reportOldClients(address string) func(remote string, err error) {
-	warnings := &telemetry.Throttle{Every: time.Hour}
-	return func(remote string, err error) {
-		if !strings.Contains(err.Error(), "no cipher suite supported") { // crypto/tls has no type for it
-			return
-		}
-		if _, ok := warnings.Allow(); ok {
-			l.log.Warn("a client has no cipher suite in common with the listener; "+
-				"tls.legacy of the listener allows old ones",
-				telemetry.KeyListener, address, telemetry.KeyClient, inbound.ParsePeer(remote))
-		}
-	}
 }
 
 // tlsConfig returns a configuration that looks up the current one at every handshake, so that a reload needs no

@@ -136,6 +136,7 @@ var families = []Family{
 	{"sluice_tenant_responses_total", typeCounter, []string{"tenant", "status"}, "Responses by tenant and exact status, such as 429, of the 200 tenants with live series; other tenants and rare statuses count as other."},
 	{"sluice_tenant_route_requests_total", typeCounter, []string{"tenant", "route", "class"}, "Requests by tenant, route and class of the response, of the 400 pairs that have live series; the others are left out."},
 	{"sluice_tenant_seconds", typeHistogram, []string{"tenant"}, "Time from a request's head to the end of its response, to within a sixteenth, of the 200 tenants with live series; the others count as other."},
+	{"sluice_tls_handshakes_failed_total", typeCounter, []string{"listener", "reason"}, "Failed TLS handshakes. The connection has merely ended with no_hello, client_left and timeout. One side has rejected it with client_alert, client_certificate, no_version, no_cipher, plain_http, untrusted_proxy and other."},
 	{"sluice_unrouted_requests_total", typeCounter, []string{"route", "service", "method", "class"}, "The series of sluice_requests_total with the route none, without the health checks that sluice answers itself."},
 	{"sluice_upgrade_total", typeCounter, []string{"result"}, "Upgrades of this node, over all generations and restarts: success, or failure, after which the former process went on."},
 	{"sluice_upstream_address_exchanges_total", typeCounter, []string{"service", "upstream", "address"}, "Exchanges begun with one address of an upstream whose host is a name."},

@@ -169,7 +169,7 @@ func (r revocations) check(state tls.ConnectionState) error {
 			return nil
 		}
 	}
-	return errRevoked
+	return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: errRevoked}
 }
 
 func (r revocations) has(x *x509.Certificate) bool {

@@ -79,8 +79,8 @@ type Server struct {
 	// Accept, and misuse of the writer.
 	ErrorLog *log.Logger
 
-	// HandshakeFailed, if not nil, is called for each TLS handshake that fails.
-	HandshakeFailed func(remote string, err error)
+	// HandshakeEnded, if not nil, is called for each TLS handshake, in the goroutine of its connection.
+	HandshakeEnded func(*Handshake)
 
 	start    sync.Once
 	settings serving.Settings // the fields above, with their defaults
@@ -114,7 +114,7 @@ func (s *Server) init() {
 			s.settings.BadRequest = plainBadRequest
 		}
 		if s.TLSConfig != nil {
-			s.tls = s.TLSConfig.Clone()
+			s.tls = notingHellos(s.TLSConfig)
 			if len(s.tls.NextProtos) == 0 {
 				s.tls.NextProtos = []string{"h2", "http/1.1"}
 			}
