@@ -17,6 +17,7 @@ type provenance struct {
 	decided   map[string]bool   // paths of settings with an opt-out that the file has, with that or any other value
 	written   map[string]string // what the file has where a variable was expanded
 	fromFile  map[string]bool   // paths whose value came from ${file:…}
+	replaced  map[string]string // by path, the variable or file whose default is in the value
 	absent    map[string]bool   // paths whose variable or file is not there; true: the value is a secret or a header's
 	undecided map[int]keySet    // by the index of a route, what it leaves out of its wider routes
 
@@ -49,7 +50,7 @@ func newDecoder(r *report, sources *Sources, env func(string) (string, bool)) *d
 		names: map[string]Position{}, suspect: map[string]bool{}, routes: map[string]*yaml.Node{},
 		provenance: provenance{sources: sources, positions: map[string]Position{}, given: map[string]bool{},
 			written: map[string]string{}, fromFile: map[string]bool{}, absent: map[string]bool{},
-			decided: map[string]bool{}, undecided: map[int]keySet{},
+			decided: map[string]bool{}, undecided: map[int]keySet{}, replaced: map[string]string{},
 			variables: func() map[string]string { return variables }},
 	}
 }

@@ -32,7 +32,8 @@ type expansion struct {
 
 	used     bool // a variable or a file was read
 	fromFile bool
-	absent   bool // the error is about a variable or a file that this process does not have
+	replaced string // the variable or file for which a default stands that is not empty; "": none
+	absent   bool   // the error is about a variable or a file that this process does not have
 	warnings []valueError
 }
 
@@ -132,6 +133,9 @@ func (e *expansion) expression(inner string, depth int) (string, *valueError) {
 		return value, nil
 	case operator == ":-":
 		value, _, err = e.expand(operand, depth+1)
+		if value != "" && !strings.HasPrefix(operand, "${") { // a nested variable has answered for itself
+			e.replaced = source
+		}
 		return value, err
 	case operator == ":?":
 		e.absent = true

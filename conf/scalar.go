@@ -36,6 +36,9 @@ func (d *decoder) scalar(n *yaml.Node, v reflect.Value, path string, f field) bo
 			return true
 		}
 		used, fromFile = e.used, e.fromFile
+		if e.replaced != "" {
+			d.replaced[path] = e.replaced
+		}
 	}
 	if used && t != secretType {
 		d.written[path], d.fromFile[path] = n.Value, fromFile

@@ -66,6 +66,9 @@ warnings, such as that of an unprotected route with a host. The production guide
 			return c.printTests(cmd.OutOrStdout(), path)
 		}
 		result := check(FindConfig(path), *withoutSecrets, c.Compile)
+		if *production && result.OK {
+			result.Problems = append(result.Problems, result.doc.DefaultIssuers()...)
+		}
 		if err := result.print(out.Text(cmd), *domains); err != nil {
 			return err
 		}
