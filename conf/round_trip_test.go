@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -57,8 +58,9 @@ func sampleVariable(name string) string {
 
 // Without -short, it also leaves out each setting once, so that its default is printed beside the other settings.
 func TestPrintedExamplesLoadAgain(t *testing.T) {
-	for _, file := range append(goodFiles(t), must.Get(filepath.Glob("../examples/*/sluice.yaml"))...) {
-		text := must.Get(os.ReadFile(file))
+	examples := append(must.Get(filepath.Glob("../examples/*/sluice.yaml")), "../examples/production/api.yaml")
+	for _, file := range append(goodFiles(t), examples...) {
+		text := bytes.Replace(must.Get(os.ReadFile(file)), []byte("\ninclude: api.yaml"), []byte("\n"), 1)
 		var tree yaml.Node
 		if !roundTrip(t, file, text) || yaml.Unmarshal(text, &tree) != nil {
 			t.Errorf("%s does not load", file)

@@ -13,6 +13,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/must"
+	"sluice/internal/testkit"
 )
 
 type productionResult struct {
@@ -114,10 +115,6 @@ limits: {mode: shadow}`,
 }
 
 func TestCheckProductionNoticesEachPartOfTheExample(t *testing.T) {
-	example, err := os.ReadFile("../../examples/production/sluice.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
 	t.Setenv("BALANCER_IP", "10.0.0.2")
 	t.Setenv("NODE_IP", "10.0.0.5")
 	t.Setenv("ADMIN_PORT", "9090")
@@ -155,7 +152,7 @@ func TestCheckProductionNoticesEachPartOfTheExample(t *testing.T) {
 		{"services.items.openapi", "validate", "services.items.openapi", 0},
 		{"routes[1]", "max_body", "routes[1] routes[1]", 0}, // the gap, and the advice that the wider route has it
 	} {
-		file := mapping(t, string(example))
+		file := testkit.ProductionSettings(t)
 		if c.without == "" {
 			delete(file, c.section)
 		}
@@ -256,5 +253,45 @@ routes: [{path: /*, service: app}, {path: /robots.txt, respond: {status: 204}, l
 	addLines(t, file, before)
 	if after, code := checkProduction(t, file); code != 0 || len(after.Problems) != 1 {
 		t.Errorf("exit code %d and %+v, want 0 and one warning", code, after)
+	}
+}
+
+func TestCheckProductionNamesAnIssuerFromADefault(t *testing.T) {
+	const development = "https://dev.example/"
+	t.Setenv("SAME_ISSUER", development)
+	t.Setenv("EMPTY_ISSUER", "")
+	for issuer, want := range map[string]string{ // the variable that the advice names
+		"${NO_ISSUER:-" + development + "}":                  "NO_ISSUER",
+		"${EMPTY_ISSUER:-" + development + "}":               "EMPTY_ISSUER",
+		"https://${NO_DOMAIN:-dev.example}/":                 "NO_DOMAIN",
+		"${NO_ISSUER:-${EMPTY_ISSUER:-" + development + "}}": "EMPTY_ISSUER",
+		"${SAME_ISSUER:-" + development + "}":                "",
+		"${NO_ISSUER:-${SAME_ISSUER}}":                       "",
+		"${SAME_ISSUER}${NO_SUFFIX:-}":                       "",
+		development:                                          "",
+	} {
+		file := mapping(t, `
+auth: {issuers: [{issuer: "`+issuer+`", audience: "${NO_AUDIENCE:-api}"}]}
+services: {app: {upstreams: ["${NO_URL:-http://127.0.0.1:8000}"]}}
+routes: [{path: /*, service: app}]`)
+		before, _ := checkProduction(t, file)
+		addLines(t, file, before)
+		after, code := checkProduction(t, file)
+		var named string
+		for _, p := range after.Problems {
+			if p.Path != "auth.issuers[0].issuer" || named != "" {
+				t.Errorf("%s: unexpected %v", issuer, p)
+			}
+			named, _, _ = strings.Cut(p.Message, " ")
+		}
+		if code != 0 || named != want {
+			t.Errorf("%s: exit code %d and advice about %q, want 0 and %q", issuer, code, named, want)
+		}
+
+		path := t.TempDir() + "/sluice.yaml"
+		must.Do(os.WriteFile(path, must.Get(yaml.Marshal(file)), 0o600))
+		if out, _ := run(t, newRoot(), []string{"check", "--without-secrets", path}); strings.Contains(out, "default issuer") {
+			t.Errorf("%s: the check for development prints\n%s", issuer, out)
+		}
 	}
 }

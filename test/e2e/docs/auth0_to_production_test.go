@@ -13,6 +13,7 @@ import (
 	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/test/internal/expect"
+	"sluice/test/internal/production"
 	"sluice/test/internal/tutorial"
 )
 
@@ -35,9 +36,11 @@ type apiSettings struct {
 func TestTheProductionGuideKeepsAllProtections(t *testing.T) {
 	t.Parallel()
 	earlier := auth0GuideSettings(t)
-	example := parseAPISettings(t, repositoryFile(t, "examples/production/sluice.yaml"))
+	example := parseAPISettings(t, repositoryFile(t, "examples/production/api.yaml"))
 	guide := productionStepsBeforeInstall(t)
 	got := parseAPISettings(t, exampleEditedByGuide(t, guide))
+	rest := parseAPISettings(t, repositoryFile(t, "examples/production/sluice.yaml"))
+	got.WAF, got.Logs = rest.WAF, rest.Logs
 
 	delete(example.Shared, "service_for") // it goes with the service dedicated
 	for _, route := range earlier.Routes {
@@ -79,9 +82,9 @@ func TestTheProductionGuideContinuesFromAuth0(t *testing.T) {
 
 	issuer := auth0GuideSettings(t).Auth.Issuers[0]
 	environment := strings.ReplaceAll(repositoryFile(t, "examples/production/environment"), "10.0.0.", "127.0.0.")
-	environment += "ISSUER=" + issuer["issuer"] + "\nAUDIENCE=" + issuer["audience"] + "\n"
-	dir := testkit.Example(t, "production", "prepare", "haproxy.cfg", "redis.conf", "postgresql.sql", "pg_hba.conf")
-	for name, text := range map[string]string{"environment": environment, "sluice.yaml": exampleEditedByGuide(t, guide)} {
+	environment += "ISSUER=" + strings.ReplaceAll(issuer["issuer"], "YOUR-", "") + "\nAUDIENCE=" + issuer["audience"] + "\n"
+	dir := testkit.Example(t, "production", production.Files...)
+	for name, text := range map[string]string{"environment": environment, "api.yaml": exampleEditedByGuide(t, guide)} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -117,7 +120,7 @@ func exampleEditedByGuide(t *testing.T, guide string) string {
 		"Replace the sections `x-route`, `routes` and `tests`")
 	removed := regexp.MustCompile(`(?m)^  (dedicated|unqueued):.*\n(    .*\n)*`)
 	replaced := regexp.MustCompile(`(?m)^(x-route|routes|tests):.*\n( .*\n)*`)
-	file := removed.ReplaceAllString(repositoryFile(t, "examples/production/sluice.yaml"), "")
+	file := removed.ReplaceAllString(repositoryFile(t, "examples/production/api.yaml"), "")
 	return replaced.ReplaceAllString(file, "") + fencedText(guide, "yaml")
 }
 

@@ -101,7 +101,7 @@ var infrastructure = []string{
 // fromProduction returns the production example for one node. The example's first route, with its service, leads to the
 // whole application.
 func fromProduction(t *testing.T, a *application) mapping {
-	config := parse[mapping](t, read(t, testkit.Root(t), "examples/production/sluice.yaml"))
+	config := testkit.ProductionSettings(t)
 	maps.DeleteFunc(config, func(name string, _ any) bool { return name == "tests" || strings.HasPrefix(name, "x-") })
 	for _, path := range infrastructure {
 		set(config, path, nil)

@@ -69,9 +69,9 @@ func (e *Example) ReloadWithService(name string) {
 	text := strings.NewReplacer(
 		"\nx-route:", fmt.Sprintf("\n  %s: *service\nx-route:", name),
 		"\nroutes:\n", fmt.Sprintf("\nroutes:\n  - {path: /%[1]s/*, service: %[1]s, strip: /%[1]s}\n", name),
-	).Replace(e.Read(e.Dir, "sluice.yaml"))
+	).Replace(e.Read(e.Dir, "api.yaml"))
 	for _, n := range e.Nodes {
-		e.Write(filepath.Join(n.Dir, "sluice.yaml"), text)
+		e.Write(filepath.Join(n.Dir, "api.yaml"), text)
 		e.Command(n, "reload")
 	}
 }

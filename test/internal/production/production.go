@@ -40,6 +40,11 @@ const (
 	AppOrigin = "https://app.acme.example"
 )
 
+// Files are the names of the example's files.
+var Files = []string{
+	"prepare", "environment", "sluice.yaml", "api.yaml", "haproxy.cfg", "redis.conf", "postgresql.sql", "pg_hba.conf",
+}
+
 // Example is the running example.
 type Example struct {
 	Dir      string
@@ -60,8 +65,7 @@ type Example struct {
 
 // Start runs the example until the test ends. It returns when HAProxy has found all nodes ready.
 func Start(t testing.TB, edits ...Edit) *Example {
-	e := &Example{t: t, owner: t, Dir: testkit.Example(t, "production",
-		"prepare", "environment", "sluice.yaml", "haproxy.cfg", "redis.conf", "postgresql.sql", "pg_hba.conf")}
+	e := &Example{t: t, owner: t, Dir: testkit.Example(t, "production", Files...)}
 	e.startIssuer()
 	e.startReceiver()
 	service := testkit.StartFastAPI(t).URL
@@ -72,6 +76,7 @@ func Start(t testing.TB, edits ...Edit) *Example {
 		"GW1_IP": "127.0.0.5", "GW2_IP": "127.0.0.6", "GW3_IP": "127.0.0.7",
 		"SERVICE_URL": service, "DEDICATED_URL": dedicatedDeployment(t, service), "APP_ORIGIN": AppOrigin,
 		"ISSUER": e.Issuer.URL(), "AUDIENCE": e.Issuer.Audience(), "ALERT_WEBHOOK": "http://" + e.ReceiverLink.Addr,
+		"ADMIN_ORG":     "org_staff",
 		"POSTGRES_PORT": portOf(e.Database.Addr()),
 		"POSTGRES_DIR":  e.psql("-Atc", "SHOW data_directory") + "/sluice",
 		"REDIS_DIR":     e.folder("redis"), "DATA_DIR": "data", "LOG_DIR": "data",

@@ -12,14 +12,18 @@ import (
 // An Edit changes the example's files before they are installed.
 type Edit func(*Example)
 
-// Replace returns an edit that replaces the matches of a regular expression in sluice.yaml. There must be one.
+// Replace returns an edit that replaces the matches of a regular expression in sluice.yaml or, if that has none, in
+// api.yaml. There must be one.
 func Replace(pattern, replacement string) Edit {
 	return func(e *Example) {
-		text, expression := e.Read(e.Dir, "sluice.yaml"), regexp.MustCompile(pattern)
-		if !expression.MatchString(text) {
-			e.t.Fatalf("sluice.yaml has no %q", pattern)
+		expression := regexp.MustCompile(pattern)
+		for _, file := range []string{"sluice.yaml", "api.yaml"} {
+			if text := e.Read(e.Dir, file); expression.MatchString(text) {
+				e.Write(filepath.Join(e.Dir, file), expression.ReplaceAllLiteralString(text, replacement))
+				return
+			}
 		}
-		e.Write(filepath.Join(e.Dir, "sluice.yaml"), expression.ReplaceAllLiteralString(text, replacement))
+		e.t.Fatalf("neither sluice.yaml nor api.yaml has %q", pattern)
 	}
 }
 
@@ -53,7 +57,7 @@ func (e *Example) NewTask(assignments ...string) *Node {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		e.t.Fatal(err)
 	}
-	for _, file := range []string{"sluice.yaml", "environment", "api.pem", "api-key.pem", "ca.pem"} {
+	for _, file := range []string{"sluice.yaml", "api.yaml", "environment", "api.pem", "api-key.pem", "ca.pem"} {
 		e.Write(filepath.Join(dir, file), e.Read(e.folder("gw-1"), file))
 	}
 	e.Output(exec.Command("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",

@@ -57,8 +57,8 @@ var disturbances = []disturbance{
 	{name: "receiver-freezes", changes: "receiver", begin: failReceiver(testkit.Blackhole)},
 
 	{name: "ban-all", begin: banAll},
-	{name: "country-filter", changes: "sluice.yaml", begin: addCountryFilter},
-	{name: "bad-file", changes: "sluice.yaml", begin: saveBadFile},
+	{name: "country-filter", changes: "configuration", begin: addCountryFilter},
+	{name: "bad-file", changes: "configuration", begin: saveBadFile},
 	{name: "upgrade", changes: "processes", act: upgrade},
 	{name: "restart", changes: "processes", act: restart},
 

@@ -18,11 +18,11 @@
 // The package production lists how the example differs from a real installation. Beyond that:
 //
 //   - Clients have addresses in 127.0.0.0/8. The country database and the public denylist are made for these.
-//   - sluice.yaml has a further service with HTTP/2, and routes to it below /bulk. Another has /account and /login.
+//   - api.yaml has a further service with HTTP/2, and routes to it below /bulk. Another has /account and /login.
 //   - Three jobs with timeouts have a service each, with the example's capacity.
 //   - FastAPI has further handlers at /poll and below /items/reports, which last until the test ends them, and a
 //     public file.
-//   - The disturbances country-filter and bad-file change sluice.yaml, and put the shipped file back.
+//   - The disturbances country-filter and bad-file change the configuration, and put the shipped files back.
 //   - The disturbance looping-user adds a tier with a limit for each user.
 //   - After upgrades, the operator ends the streams of the old processes, and does not wait for drain_timeout.
 //   - The issuer and the receiver of alerts stop and freeze at a proxy in front of them.
@@ -38,7 +38,7 @@
 // deploy, two tenants must be able to use exactly the rest of their quotas. The last round restarts a node while the
 // issuer is down. These things differ from the example, too:
 //
-//   - sluice.yaml has a further tier, of 500 requests an hour. Two of the four setups have limits.partition: strict,
+//   - api.yaml has a further tier, of 500 requests an hour. Two of the four setups have limits.partition: strict,
 //     and two have no section redis.
 //   - HAProxy checks the addresses of all future tasks from the start, in place of an orchestrator that registers them.
 //   - A task's cluster.join lists the three nodes that serve at its start, in place of a name in DNS. The test makes

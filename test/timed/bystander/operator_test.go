@@ -73,29 +73,32 @@ func addCountryFilter(a *actor) {
 		a.t.Fatal(err)
 	}
 	filter := fmt.Sprintf("\nwaf:\n  geo: {database: %q, allow: [DE]}\n", database)
-	a.shutOut(func(a *actor) { a.editFile("\nwaf:\n", filter) }, restoreFile)
+	a.shutOut(func(a *actor) { a.editFile("sluice.yaml", "\nwaf:\n", filter) }, restoreFiles)
 }
 
 func saveBadFile(a *actor) {
-	a.atEnd(restoreFile)
-	a.editFile("\nroutes:\n", "\nroutes:\n  - {path: /items/new, service: itmes}\n")
+	a.atEnd(restoreFiles)
+	a.editFile("api.yaml", "\nroutes:\n", "\nroutes:\n  - {path: /items/new, service: itmes}\n")
 	for _, n := range a.Nodes {
 		a.awaitProblem(n, "configuration")
 	}
 }
 
-// editFile saves the shipped sluice.yaml with one replacement on all nodes. They notice that by themselves.
-func (a *actor) editFile(old, replacement string) {
-	shipped := a.Read(a.Dir, "sluice.yaml")
+// editFile saves a shipped file with one replacement on all nodes. They notice that by themselves.
+func (a *actor) editFile(name, old, replacement string) {
+	shipped := a.Read(a.Dir, name)
 	if !strings.Contains(shipped, old) {
-		a.t.Fatalf("sluice.yaml has no %q", old)
+		a.t.Fatalf("%s has no %q", name, old)
 	}
 	for _, n := range a.Nodes {
-		a.Write(filepath.Join(n.Dir, "sluice.yaml"), strings.Replace(shipped, old, replacement, 1))
+		a.Write(filepath.Join(n.Dir, name), strings.Replace(shipped, old, replacement, 1))
 	}
 }
 
-func restoreFile(a *actor) { a.editFile("", "") }
+func restoreFiles(a *actor) {
+	a.editFile("sluice.yaml", "", "")
+	a.editFile("api.yaml", "", "")
+}
 
 // lowerMode lets the firewall only report attacks, because it blocks a customer's harmless requests.
 func lowerMode(a *actor) {

@@ -1,0 +1,115 @@
+package docs
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"sluice/internal/must"
+	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
+	"sluice/test/internal/production"
+)
+
+const (
+	liveIssuer   = "ISSUER=https://live.eu.auth0.com/\n"
+	liveAudience = "AUDIENCE=https://api.acme.example\n"
+)
+
+// exampleCopy is a folder with the files of the production example, and a certificate for the API.
+type exampleCopy struct {
+	t   *testing.T
+	dir string
+}
+
+func copyExample(t *testing.T) exampleCopy {
+	long.Needs(t, "openssl")
+	long.Needs(t, "envsubst")
+	c := exampleCopy{t: t, dir: testkit.Example(t, "production", production.Files...)}
+	c.mustRun(`openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -subj /CN=api.acme.example \
+		-addext subjectAltName=DNS:api.acme.example -out api.pem -keyout api-key.pem`)
+	return c
+}
+
+// run runs commands of the shell in the folder. They must not take its exported variables for those of the nodes.
+func (c exampleCopy) run(script string) (string, error) {
+	cmd := exec.CommandContext(c.t.Context(), "sh", "-ec", script)
+	cmd.Dir = c.dir
+	cmd.Env = append(os.Environ(), "SLUICE="+testkit.Sluice(c.t), "SLUICE_REPO="+testkit.Root(c.t),
+		"ISSUER=https://shell.example/", "AUDIENCE=shell")
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+func (c exampleCopy) mustRun(script string) string {
+	c.t.Helper()
+	out, err := c.run(script)
+	if err != nil {
+		c.t.Fatalf("%s: %v\n%s", script, err, out)
+	}
+	return out
+}
+
+// setIssuer replaces the lines for ISSUER and AUDIENCE in the file environment.
+func (c exampleCopy) setIssuer(lines string) {
+	path := filepath.Join(c.dir, "environment")
+	others := regexp.MustCompile(`(?m)^(ISSUER|AUDIENCE)=.*\n`).ReplaceAll(must.Get(os.ReadFile(path)), nil)
+	must.Do(os.WriteFile(path, append(others, lines+"\n"...), 0o600))
+}
+
+func TestPrepareNeedsTheIssuerOfProduction(t *testing.T) {
+	t.Parallel()
+	c := copyExample(t)
+	rejects := func(what, variable string) {
+		t.Helper()
+		if out, err := c.run("./prepare"); err == nil || !strings.HasPrefix(out, variable+" is not set") {
+			t.Errorf("with %q, prepare prints %q, %v; want an error about %s", what, out, err, variable)
+		}
+		c.mustRun("test ! -e machines")
+	}
+	rejects("the shipped file", "ISSUER")
+	for _, issuer := range []string{"${ISSUER}", "${ISSUER:-https://dev.example/}", "${env:ISSUER:-https://dev.example/}"} {
+		c.mustRun(`echo 'auth: {issuers: [{issuer: "` + issuer + `", audience: "${AUDIENCE:-dev}"}]}' >api.yaml`)
+		for lines, variable := range map[string]string{
+			liveAudience:               "ISSUER",
+			liveAudience + "ISSUER=\n": "ISSUER",
+			liveAudience + `ISSUER=""`: "ISSUER",
+			liveAudience + "ISSUER=https://YOUR-DOMAIN.auth0.com/": "ISSUER",
+			liveIssuer:                 "AUDIENCE",
+			liveIssuer + "AUDIENCE=\n": "AUDIENCE",
+		} {
+			c.setIssuer(lines)
+			rejects(issuer+" and "+lines, variable)
+		}
+	}
+
+	// A service with its own login has no issuer.
+	c.mustRun(`printf '%s\n' '# no ${ISSUER}' 'routes: [{path: /, respond: "${ISSUER_NAME:-none}"}]' >api.yaml`)
+	c.setIssuer("")
+	c.mustRun("./prepare; cmp api.yaml machines/gw-3/api.yaml")
+}
+
+func TestTheExampleOfAnEarlierReleaseKeepsWorking(t *testing.T) {
+	t.Parallel()
+	long.Needs(t, "git")
+	for name, files := range map[string][]string{
+		"all its files":              {"prepare", "environment", "sluice.yaml"},
+		"its environment":            {"environment"},
+		"its environment and routes": {"environment", "sluice.yaml"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := copyExample(t)
+			for _, file := range files {
+				c.mustRun(`git -C "$SLUICE_REPO" show ` + testkit.Release010 + ":examples/production/" + file + " >" + file)
+			}
+			c.mustRun("sed -i 's/YOUR-TENANT/live/; s/10[.]0[.]0[.]/127.0.0./' environment; ./prepare")
+			out := c.mustRun(`set -a; . machines/gw-1/environment; "$SLUICE" check --production machines/gw-1/sluice.yaml`)
+			if !strings.HasSuffix(out, ": ready for production\n") || strings.Contains(out, "warning") {
+				t.Errorf("check --production prints\n%s", out)
+			}
+		})
+	}
+}
