@@ -30,12 +30,17 @@ func (req *request) findFate() outage.Fate {
 		return outage.GaveUp
 	case rec.Status >= http.StatusInternalServerError || rec.Outcome == telemetry.OutcomeFailed:
 		return req.fateOfFailure()
-	case rec.Origin == response.FromUpstream || req.response.Relayed:
+	case rec.Status >= http.StatusBadRequest && !hasLeft:
+		return req.fateOfClientError()
+	case req.isRelayed():
 		return outage.Answered
-	case req.isShutOut():
-		return outage.Rejected
 	}
 	return outage.Uncounted
+}
+
+// isRelayed reports whether the response is that of a service.
+func (req *request) isRelayed() bool {
+	return req.record.Origin == response.FromUpstream || req.response.Relayed
 }
 
 func (req *request) waitedAfterUpload() time.Duration {
@@ -44,6 +49,9 @@ func (req *request) waitedAfterUpload() time.Duration {
 
 // fateOfFailure tells the failures of a service from those that the gateway has without asking one.
 func (req *request) fateOfFailure() outage.Fate {
+	if req.caller.Identity.Anonymous() && !req.isOfCustomer() { // it must not count for the customer at its address
+		return outage.Uncounted
+	}
 	switch req.record.Origin {
 	case reject.NoUpstream.Word, reject.ServiceBusy.Word:
 		return outage.Failed
@@ -56,18 +64,29 @@ func (req *request) fateOfFailure() outage.Fate {
 	return outage.Failed
 }
 
-// isShutOut reports whether the gateway has sent 401, 403 or 404 to a caller with a credential that has not expired.
-func (req *request) isShutOut() bool {
-	switch req.record.Status {
-	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound:
-	default:
-		return false
+// fateOfClientError returns the fate of a request with a 4xx.
+func (req *request) fateOfClientError() outage.Fate {
+	rec := &req.record
+	isDenial := rec.Status == http.StatusUnauthorized || rec.Status == http.StatusForbidden
+	isOverLimit := rec.Origin == reject.QuotaExceeded.Word || rec.Origin == reject.Concurrency.Word
+	isOverOwnLimit := isOverLimit && !req.quota.IsOverSharedLimit()
+	isOfSelfService := rec.Origin == response.FromRoute && req.route.selfService
+	switch {
+	case req.isRelayed() && !isDenial: // jobs that poll for a result get 404 together
+		return outage.Answered
+	case isOverOwnLimit, isOfSelfService, !req.isOfCustomer():
+		return outage.Uncounted
+	case req.isRelayed():
+		return outage.Denied
 	}
-	if req.record.Origin == response.FromRoute && req.route.selfService { // it responds like a service
-		return false
-	}
-	who := &req.caller
-	return (who.Identity.Authenticated() || who.HadCredential()) && !who.HasExpiredToken() && who.ExpiredKeyID() == ""
+	return outage.Rejected
+}
+
+// isOfCustomer reports whether a customer can expect an answer to the request. Any web page can make its visitors send
+// requests without a credential, and forgotten tabs send expired ones.
+func (req *request) isOfCustomer() bool {
+	end := req.head.Start.Add(req.record.Duration)
+	return req.caller.HadCurrentCredential(end) && !req.caller.MayBeForged()
 }
 
 // countCustomer counts a finished request for its customer.
@@ -92,8 +111,13 @@ func (g *Gateway) countCustomer(req *request) {
 		if rec.Origin != response.FromUpstream {
 			e.Error = rec.Origin
 		}
+	case outage.Denied:
+		e.Service, e.Status = rec.Service, rec.Status
 	case outage.Rejected:
 		e.Status, e.Error, e.Reason = rec.Status, rec.Origin, who.FailureReason()
+		if req.quota.IsOverSharedLimit() {
+			e.Limit = rec.Limit
+		}
 	}
 	g.deps.Customers.Observe(&e)
 }

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"sluice/proxy/inbound"
 	"sluice/proxy/wire/h1"
@@ -155,6 +156,22 @@ func (x *Identification) IsVerified() bool {
 // HasExpiredToken reports whether the credential is a token that a trusted issuer has signed, and that has expired.
 func (x *Identification) HasExpiredToken() bool {
 	return x.HadGenuineToken() && auth.Reason(x.failure) == auth.ReasonExpired
+}
+
+// HadCurrentCredential reports whether a finished request had a credential, right or wrong, that had not expired by its
+// end. The gateway accepts a token a little longer than a service may.
+func (x *Identification) HadCurrentCredential(end time.Time) bool {
+	if id := x.Identity; id.Authenticated() {
+		return id.Expires.IsZero() || end.Before(id.Expires)
+	}
+	return x.HadCredential() && !x.HasExpiredToken() && x.ExpiredKeyID() == ""
+}
+
+// MayBeForged reports whether a page of another site has sent an accepted request, to which the visitor's browser has
+// added the credential, such as a session or a client certificate.
+func (x *Identification) MayBeForged() bool {
+	isAddedByBrowser := x.HasSession() || (x.Identity.Authenticated() && !x.HadCredential())
+	return isAddedByBrowser && x.failure == nil && x.route != nil && x.isFromOtherSite(x.route.CORS)
 }
 
 // HadFailure reports whether the gateway has found fault with the credential of a finished request.

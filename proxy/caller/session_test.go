@@ -48,6 +48,26 @@ func TestOtherSitesMayOnlyReadWithASession(t *testing.T) {
 	}
 }
 
+func TestARequestMayBeForgedIfTheBrowserHasAddedItsCredential(t *testing.T) {
+	s := newSite(t)
+	cookie, token := s.logIn("/oauth2"), bearer(s.token(issuer.Claims{Subject: "bob"}))
+	for _, c := range []struct {
+		credential, page string
+		want             bool
+	}{
+		{cookie, "Origin: https://other.example", true},
+		{cookie, "Sec-Fetch-Site: cross-site", true},
+		{cookie, "Sec-Fetch-Site: same-origin", false},
+		{cookie, "Origin: https://app.example", false},
+		{token, "Origin: https://other.example", false},
+	} {
+		x := s.open("/shop", c.credential, c.page)
+		if outcome := s.outcome(x); x.MayBeForged() != c.want {
+			t.Errorf("%.20s with %s (%s): got %v, want %v", c.credential, c.page, outcome, !c.want, c.want)
+		}
+	}
+}
+
 func TestASessionCountsOnlyForTheRoutesOfItsApplication(t *testing.T) {
 	s := newSite(t)
 	shop, wiki := s.logIn("/oauth2"), s.logIn("/wiki-login")

@@ -64,6 +64,9 @@ func (a *Admission) TierName() *string {
 	return &t.Name
 }
 
+// IsOverSharedLimit reports whether a limit that counts all callers together has rejected the request.
+func (a *Admission) IsOverSharedLimit() bool { return a.request.overShared }
+
 // ChargeAddress charges the limit by address. Unlike the quotas, it is charged before credentials are checked, because
 // it limits guessing.
 func (a *Admission) ChargeAddress() *reject.Rejection {

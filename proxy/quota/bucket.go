@@ -113,7 +113,7 @@ func (p *Plan) Bucket(route string, routes iter.Seq[*Route]) (Bucket, error) {
 		switch l := p.limitOn(rt.limit); {
 		case l == nil:
 			return Bucket{}, fmt.Errorf("the route %s has no limit, and the tenant has none of its own there", route)
-		case l.By == "route":
+		case l.By == plan.ByRoute:
 			return p.newBucket(l, ""), nil
 		case l.By == plan.ByTenant:
 			return p.newBucket(l, p.tenant), nil

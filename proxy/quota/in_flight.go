@@ -7,6 +7,7 @@ import (
 
 	"sluice/proxy/reject"
 	"sluice/telemetry"
+	"sluice/tenant/plan"
 )
 
 // concurrencyLimit bounds how many requests that a limit counts together may be in flight.
@@ -58,6 +59,7 @@ func (a *Admission) countInFlight() *reject.Rejection {
 		req.recordResult(l.name, l.metrics, req.resultIfOver(), telemetry.ZoneRed)
 		req.record.Remaining, req.record.LimitKey = 0, req.makerOf(line)
 		a.unlimited = line.lifted
+		req.overShared = !line.lifted && line.limit.By == plan.ByRoute
 		a.clear()
 		a.Leave()
 		if a.unlimited {

@@ -26,6 +26,7 @@ func (r *Receipt) reject() *reject.Rejection {
 		r.rejection = reject.Rejection{Code: reject.QuotaUnknown, Retry: d.retryAfter}
 		return &r.rejection
 	}
+	req.overShared = used.By == plan.ByRoute
 	unit := d.shownUnit()
 	r.exceeded = problem.Limit{
 		Name: used.Name, Tenant: req.caller.Tenant, Tier: req.caller.Tier,
@@ -133,7 +134,7 @@ func (l *rateLimit) amountText() string {
 // countedBy returns in words whom the route's limit counts together: see routeKey.
 func (r *request) countedBy(l *rateLimit) string {
 	switch {
-	case l.By == "route":
+	case l.By == plan.ByRoute:
 		return " for all callers together"
 	case l.By == "subject" && r.caller.Identity != nil && r.caller.Identity.Subject != "":
 		return " for each user"

@@ -8,6 +8,7 @@ import (
 	"sluice/proxy/caller"
 	"sluice/proxy/inbound"
 	"sluice/telemetry"
+	"sluice/tenant/plan"
 )
 
 // request has the facts about a request that all steps read.
@@ -25,6 +26,7 @@ type request struct {
 	otherRoute *Route // that of another reading of the request; nil: none
 
 	paidBursts []limiter.Key // see Admission.PayBursts
+	overShared bool          // see Admission.IsOverSharedLimit
 
 	terms    Terms
 	endpoint string // in usage; "": the record's operation
@@ -107,7 +109,7 @@ func (r *request) client() [16]byte {
 // is counted by address, and never passes uncounted. Two tenants at one address then have a count each.
 func (r *request) routeKey(rule *limiter.Rule, by string) limiter.Key {
 	switch {
-	case by == "route":
+	case by == plan.ByRoute:
 		return r.limiter.KeyString(rule, "")
 	case by == "subject" && r.caller.Key != nil && r.caller.Key.Maker.Subject != "":
 		return r.limiter.KeyString(rule, r.caller.Key.Maker.Issuer, r.caller.Key.Maker.Subject)

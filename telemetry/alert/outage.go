@@ -2,9 +2,11 @@ package alert
 
 import (
 	"fmt"
+	"net/url"
 	"strconv"
 	"time"
 
+	"sluice/internal/must"
 	"sluice/telemetry/outage"
 )
 
@@ -15,14 +17,18 @@ const leastCutOff = 3
 // for their own reasons, and the open alert would hide the next outage. With less time, partial outages flap.
 const leftoverTime = 10 * time.Minute
 
+// maxPatternBytes bounds the JSON of a pattern, so that the alert fits a replicated entry.
+const maxPatternBytes = 100
+
 // Customers are the details of an alert of the kind [Outage].
 type Customers struct {
 	Voters int `json:"voters"`  // the active customers that are usually answered
 	CutOff int `json:"cut_off"` // those of them that get no answer
 
-	// Why says in words what happens to most of these, and Status is the filter by which logs show their requests.
-	Why    string `json:"why,omitempty"`
-	Status string `json:"status,omitempty"`
+	// Why says in words what happens to most of these. Status and Pattern select their requests in the access log.
+	Why     string `json:"why,omitempty"`
+	Status  string `json:"status,omitempty"`
+	Pattern string `json:"pattern,omitempty"`
 }
 
 // NewCustomers describes a census. loaded is when a node has last loaded its configuration.
@@ -37,8 +43,18 @@ func NewCustomers(census outage.Census, loaded time.Time) *Customers {
 		c.Why, c.Status = "they give up waiting for the service "+service, "499"
 	case cause.Fate == outage.Failed:
 		c.Why, c.Status = "the service "+service+" fails"+inBrackets(cause.Error), "5xx"
+	case cause.Fate == outage.Denied:
+		c.Status, c.Pattern = strconv.Itoa(cause.Status), fieldPattern("origin", "upstream")
+		c.Why = "the service " + service + ", not sluice, rejects them with " + c.Status
+	case cause.Fate == outage.Rejected && cause.Limit != "":
+		c.Status, c.Pattern = strconv.Itoa(cause.Status), fieldPattern("limit", cause.Limit)
+		limit := clipped(map[string]string{"limit": cause.Limit})["limit"]
+		c.Why = "sluice rejects them with " + c.Status + ", because the limit " + limit + " of all callers is used up"
+		if len(must.JSON(c.Pattern)) > maxPatternBytes {
+			c.Pattern = fieldPattern("origin", cause.Error)
+		}
 	case cause.Fate == outage.Rejected:
-		c.Status = strconv.Itoa(cause.Status)
+		c.Status, c.Pattern = strconv.Itoa(cause.Status), fieldPattern("origin", cause.Error)
 		c.Why = fmt.Sprintf("sluice rejects them with %d %s%s; the last reload or start was at %s UTC",
 			cause.Status, cause.Error, inBrackets(cause.Reason), loaded.UTC().Format(time.DateTime))
 	}
@@ -82,7 +98,11 @@ func (a *Alert) aboutCustomers() string {
 // guide returns the guide of the alert's kind. That of an outage shows the requests with its commonest cause.
 func (a *Alert) guide() guide {
 	if c := a.Customers; c != nil && c.Status != "" {
-		return guide{page: "requests?status=" + c.Status, status: c.Status}
+		filter := url.Values{"status": {c.Status}}
+		if c.Pattern != "" {
+			filter.Set("q", c.Pattern)
+		}
+		return guide{page: "requests?" + filter.Encode(), status: c.Status}
 	}
 	return guides[a.Kind]
 }

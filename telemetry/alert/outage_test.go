@@ -65,8 +65,18 @@ func TestAnOutageNamesItsCause(t *testing.T) {
 			outage.Cause{Fate: outage.Rejected, Status: 401, Error: "unauthenticated", Reason: "wrong_audience"},
 			": sluice rejects them with 401 unauthenticated (wrong_audience); " +
 				"the last reload or start was at 2027-01-04 03:01:20 UTC",
-			"--status 401",
+			`--status 401 --grep '"origin":"unauthenticated"'`,
 		},
+		{
+			outage.Cause{Fate: outage.Denied, Service: "orders", Status: 403},
+			": the service orders, not sluice, rejects them with 403", `--status 403 --grep '"origin":"upstream"'`,
+		},
+		{
+			outage.Cause{Fate: outage.Rejected, Status: 429, Error: "quota-exceeded", Limit: "route:/api/*"},
+			": sluice rejects them with 429, because the limit route:/api/* of all callers is used up",
+			`--status 429 --grep '"limit":"route:/api/\*"'`,
+		},
+		{outage.Cause{Fate: 200}, "", "--status '>=400'"}, // of a later version
 		{outage.Cause{}, "", "--status '>=400'"},
 	} {
 		a := Alert{Kind: Outage, Customers: NewCustomers(outage.Census{CutOff: 8, Voters: 9, Cause: c.cause}, loaded)}
@@ -81,14 +91,25 @@ func TestAnOutageNamesItsCause(t *testing.T) {
 
 func TestTheLargestOutageFitsAReplicatedEntry(t *testing.T) {
 	now := time.Date(2027, 1, 4, 3, 0, 0, 123e6, time.UTC)
-	cause := outage.Cause{Fate: outage.Failed, Service: strings.Repeat("<", 300), Error: "upstream-malformed"}
-	a := Alert{
-		ID: identify(Outage, nil), Rule: strings.Repeat("r", 64), Kind: Outage, Severity: "ticket", State: Recovering,
-		Value: 1.0 / 3, Share: true, Since: now, Fired: now, Ended: now, Seen: now,
-		Customers: NewCustomers(outage.Census{CutOff: 100_000, Voters: 300_000, Cause: cause}, now),
+	long := strings.Repeat("<", 300)
+	causes := []outage.Cause{
+		{Fate: outage.Failed, Service: long, Error: "upstream-malformed"},
+		{Fate: outage.Denied, Service: long, Status: 401},
+		{Fate: outage.Rejected, Status: 503, Error: "authorizer-unavailable", Reason: "keys_unavailable"},
 	}
-	if n := len(must.JSON(notified{&a, now})); n > replicated.MaxValueLen {
-		t.Errorf("its notification has %d bytes, and an entry at most %d", n, replicated.MaxValueLen)
+	for n := range 300 {
+		limit := strings.Repeat("l", 1+n)
+		causes = append(causes, outage.Cause{Fate: outage.Rejected, Status: 429, Error: "too-many-at-once", Limit: limit})
+	}
+	for _, cause := range causes {
+		a := Alert{
+			ID: identify(Outage, nil), Rule: strings.Repeat("r", 64), Kind: Outage, Severity: "ticket", State: Recovering,
+			Value: 1.0 / 3, Share: true, Since: now, Fired: now, Ended: now, Seen: now,
+			Customers: NewCustomers(outage.Census{CutOff: 100_000, Voters: 300_000, Cause: cause}, now),
+		}
+		if n := len(must.JSON(notified{&a, now})); n > replicated.MaxValueLen {
+			t.Errorf("%+v: its notification has %d bytes, and an entry at most %d", cause, n, replicated.MaxValueLen)
+		}
 	}
 }
 

@@ -20,6 +20,8 @@ const (
 func (a *Alert) countedLines() (status, pattern string) {
 	status = a.guide().status
 	switch {
+	case a.Customers != nil && a.Customers.Pattern != "":
+		return status, a.Customers.Pattern
 	case a.Kind == ClientErrors && a.hasOwnQueues:
 		return ">=400", "(" + clientErrorPattern + "|" + ownQueuePattern + ")"
 	case a.Kind == ClientErrors:

@@ -22,6 +22,7 @@ type Query struct {
 // Report has the active customers of one node.
 type Report struct {
 	Customers packed[entry]   `json:"customers,omitempty"`
+	InMinute  packed[tally]   `json:"in_minute,omitempty"` // for each of Customers, in the query's minute; 0.10.0 lacks it
 	Causes    []Cause         `json:"causes,omitempty"`
 	Histories packed[history] `json:"histories,omitempty"` // that the query lacks, or has shorter
 }
@@ -31,7 +32,23 @@ type entry struct {
 	Customer           customerID
 	Requests           tally
 	Cause              uint8 // see causeList
-	IsActive, IsSpoilt bool  // in the minute of the query
+	IsActive, IsSpoilt bool  // in the minute of the query, on this node; 0.10.0 learns from these
+}
+
+// inMinute returns the requests of the i-th customer in the minute of the query. 0.10.0 says only whether there was
+// any, and any unanswered one, so half of its window of two minutes stands for them.
+func (r *Report) inMinute(i int) (t tally) {
+	if len(r.InMinute) == len(r.Customers) {
+		return r.InMinute[i]
+	}
+	e := &r.Customers[i]
+	if e.IsActive {
+		t.Answered = e.Requests.Answered - e.Requests.Answered/2
+	}
+	if e.IsSpoilt {
+		t.Unanswered = e.Requests.Unanswered - e.Requests.Unanswered/2
+	}
+	return t
 }
 
 // causeList has the causes of a report or of a stored window. Entries name one by its position plus 1, or none by 0.
@@ -98,11 +115,12 @@ func (w *Watch) Report(q *Query, now time.Time) *Report {
 	var causes causeList
 	for id, a := range w.window.customers {
 		all, inMinute := w.window.sums(a, q.Minute)
-		e := entry{Customer: id, Requests: all, IsActive: inMinute != tally{}, IsSpoilt: inMinute.Unanswered > 0}
+		e := entry{Customer: id, Requests: all, IsActive: inMinute != tally{}, IsSpoilt: inMinute.isSpoilt()}
 		if all.Unanswered > 0 {
 			e.Cause = causes.number(a.cause)
 		}
 		r.Customers = append(r.Customers, e)
+		r.InMinute = append(r.InMinute, inMinute)
 		if own, ok := w.votes[id]; ok && !inQuery[id] {
 			offer(own)
 		}
@@ -113,10 +131,10 @@ func (w *Watch) Report(q *Query, now time.Time) *Report {
 
 // merged has the requests of one customer on all nodes.
 type merged struct {
-	requests           tally
-	isActive, isSpoilt bool
-	cause              Cause  // on the node with the most unanswered requests
-	mostUnanswered     uint32 // on that node
+	requests       tally
+	inMinute       tally  // those in the minute of the query
+	cause          Cause  // on the node with the most unanswered requests
+	mostUnanswered uint32 // on that node
 }
 
 // Count takes the census from the reports of all nodes to q, and learns from them who is usually answered.
@@ -138,8 +156,8 @@ func (w *Watch) Count(q *Query, reports []*Report) Census {
 				causes[c.cause]++
 			}
 		}
-		if c.isActive && q.Minute != w.firstMinute {
-			w.votes.learn(id, q.Minute, c.isSpoilt, q.IsAlerted)
+		if c.inMinute != (tally{}) && q.Minute != w.firstMinute {
+			w.votes.learn(id, q.Minute, c.inMinute.isSpoilt(), q.IsAlerted)
 			w.isChanged = true
 		}
 	}
@@ -150,11 +168,10 @@ func (w *Watch) Count(q *Query, reports []*Report) Census {
 func mergeReports(reports []*Report) map[customerID]merged {
 	all := map[customerID]merged{}
 	for _, r := range reports {
-		for _, e := range r.Customers {
+		for i, e := range r.Customers {
 			c := all[e.Customer]
 			c.requests.add(e.Requests)
-			c.isActive = c.isActive || e.IsActive
-			c.isSpoilt = c.isSpoilt || e.IsSpoilt
+			c.inMinute.add(r.inMinute(i))
 			if e.Requests.Unanswered > c.mostUnanswered {
 				c.mostUnanswered = e.Requests.Unanswered
 				c.cause = causeList(r.Causes).numbered(e.Cause)
@@ -172,6 +189,7 @@ func commonest(customers map[Cause]int) (best Cause) {
 		order := cmp.Or(
 			cmp.Compare(n, customers[best]), cmp.Compare(c.Fate, best.Fate), cmp.Compare(best.Service, c.Service),
 			cmp.Compare(best.Status, c.Status), cmp.Compare(best.Error, c.Error), cmp.Compare(best.Reason, c.Reason),
+			cmp.Compare(best.Limit, c.Limit),
 		)
 		if order > 0 {
 			best = c

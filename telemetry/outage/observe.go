@@ -3,6 +3,7 @@ package outage
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"net/http"
 	"net/netip"
 	"sync"
 )
@@ -10,22 +11,25 @@ import (
 // Fate is what has become of a request.
 type Fate uint8
 
-// The fates. The last three make a request unanswered. Nodes exchange and store these numbers.
+// The fates. Those after Answered make a request unanswered. Nodes exchange and store these numbers, and name no cause
+// for one that they do not know.
 const (
 	Uncounted Fate = iota
 	Answered
 	GaveUp   // its client has waited, and then left
 	Failed   // the service has failed, or could not be reached
 	Rejected // the gateway has sent an error of its own
+	Denied   // the service has sent 401 or 403
 )
 
 // Cause says why a request is unanswered. Clients choose none of its texts.
 type Cause struct {
 	Fate    Fate   `json:"fate"`
-	Service string `json:"service,omitempty"` // for which the client has waited, or which has failed
-	Status  int    `json:"status,omitempty"`  // of a rejection
+	Service string `json:"service,omitempty"` // for which the client has waited, or which has failed or denied
+	Status  int    `json:"status,omitempty"`  // of a rejection or a denial
 	Error   string `json:"error,omitempty"`   // the gateway's error code, if the response is not the service's
 	Reason  string `json:"reason,omitempty"`  // why a credential is wrong
+	Limit   string `json:"limit,omitempty"`   // the name of the limit of all callers that is used up
 }
 
 // Ending is a finished request that counts.
@@ -52,6 +56,11 @@ func (e *Ending) customer() customerID {
 	}
 	sum := sha256.Sum256(name)
 	return customerID(binary.BigEndian.Uint64(sum[:]) | 1)
+}
+
+// mayLackTenant reports whether the request may be that of a tenant whose token has lost the tenant's claim.
+func (e *Ending) mayLackTenant() bool {
+	return e.Status == http.StatusForbidden && e.Tenant == "" && e.Subject != ""
 }
 
 // network returns the address, or for IPv6 its /64, within which a client moves freely.
@@ -81,6 +90,7 @@ type source struct {
 // strangers displaces no customer.
 type batch struct {
 	known, unknown map[source]tally
+	tenantless     map[source]tally // by subject: see [Ending.mayLackTenant]
 	causes         map[source]Cause // of the last unanswered request
 }
 
@@ -88,12 +98,16 @@ type batch struct {
 const maxSources = 8192
 
 func newBatch() batch {
-	return batch{known: map[source]tally{}, unknown: map[source]tally{}, causes: map[source]Cause{}}
+	return batch{
+		known: map[source]tally{}, unknown: map[source]tally{}, tenantless: map[source]tally{},
+		causes: map[source]Cause{},
+	}
 }
 
 func (b *batch) clear() {
 	clear(b.known)
 	clear(b.unknown)
+	clear(b.tenantless)
 	clear(b.causes)
 }
 
@@ -107,16 +121,18 @@ type stripe struct {
 // Observe counts a request. It keeps neither the tenant's nor the subject's string.
 func (w *Watch) Observe(e *Ending) {
 	from := source{e.customer(), e.network()}
-	isByAddress := e.Fate == Rejected && e.Status < 500
-	if e.Fate == Uncounted || (from.customer == 0 && !isByAddress) {
+	if e.Fate == Uncounted || (from.customer == 0 && e.Fate != Rejected) {
 		return
 	}
 	s := &w.stripes[w.ownStripe()]
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	tallies := s.current.known
-	if from.customer == 0 {
+	switch {
+	case from.customer == 0:
 		tallies = s.current.unknown
+	case e.mayLackTenant():
+		tallies = s.current.tenantless
 	}
 	t, seen := tallies[from]
 	if !seen && len(tallies) >= maxSources {

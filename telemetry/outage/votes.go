@@ -8,13 +8,19 @@ import (
 const (
 	maxHistories = 50_000
 
-	// usuallySpoilt is the largest share of a voter's active minutes that may have had an unanswered request.
+	// usuallySpoilt is the largest share of a voter's active minutes that may have been spoilt.
 	usuallySpoilt = 0.25
 	// leastMinutes is the weight below which a history is forgotten. That takes one to three idle weeks.
 	leastMinutes = 0.01
 
 	minutesPerDay = 24 * 60
 )
+
+// isSpoilt reports whether a minute with these requests counts against a vote: a tenth of them or more is unanswered.
+// A busy customer meets some errors in every minute.
+func (t tally) isSpoilt() bool {
+	return t.Unanswered > 0 && 9*uint64(t.Unanswered) >= uint64(t.Answered)
+}
 
 // votes has the history of each customer.
 type votes map[customerID]history
@@ -23,7 +29,7 @@ type votes map[customerID]history
 type history struct {
 	Customer customerID
 	Minutes  float32 // in which it was active; they halve at each midnight of UTC
-	Spoilt   float32 // those of them with an unanswered request
+	Spoilt   float32 // those of them that were spoilt
 	Last     uint32  // the last active minute, up to which the counts have been halved
 	HasVote  bool
 }

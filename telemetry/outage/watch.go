@@ -1,6 +1,7 @@
 package outage
 
 import (
+	"cmp"
 	"sync"
 	"time"
 )
@@ -50,18 +51,29 @@ func (w *Watch) collectLocked(now time.Time) {
 	for _, b := range w.taken { // first, because they may show that an address is shared
 		for from, t := range b.known {
 			w.addresses.note(from, now)
-			w.window.add(from.customer, t, b.causes[from])
-			w.isChanged = true
+			w.addLocked(from.customer, t, b.causes[from])
 		}
 	}
 	for _, b := range w.taken {
 		for from, t := range b.unknown {
-			if id := w.addresses.onlyCustomer(from.network, now); id != 0 {
-				w.window.add(id, t, b.causes[from])
-				w.isChanged = true
+			w.addLocked(w.addresses.onlyCustomer(from.network, now), t, b.causes[from])
+		}
+		for from, t := range b.tenantless { // their addresses are not noted, or a tenant would share its own with its users
+			id := from.customer
+			if !w.votes[id].HasVote {
+				id = cmp.Or(w.addresses.onlyCustomer(from.network, now), id)
 			}
+			w.addLocked(id, t, b.causes[from])
 		}
 		b.clear()
+	}
+}
+
+// addLocked counts requests for a customer, unless that is unknown.
+func (w *Watch) addLocked(id customerID, t tally, cause Cause) {
+	if id != 0 {
+		w.window.add(id, t, cause)
+		w.isChanged = true
 	}
 }
 

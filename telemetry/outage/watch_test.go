@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"testing"
 	"time"
 
@@ -69,6 +70,9 @@ var (
 	hang     = Cause{Fate: GaveUp, Service: "orders"}
 	failure  = Cause{Fate: Failed, Service: "orders"}
 	wrong401 = Cause{Fate: Rejected, Status: 401, Error: "unauthenticated", Reason: "wrong_audience"}
+	wrong403 = Cause{Fate: Rejected, Status: 403, Error: "denied"}
+	noKeys   = Cause{Fate: Rejected, Status: 503, Error: "auth-unavailable"}
+	denial   = Cause{Fate: Denied, Service: "orders", Status: 401}
 )
 
 func addressOf(n int) netip.Addr {
@@ -140,6 +144,78 @@ func TestAVoteNeedsThreeCleanMinutesOfFour(t *testing.T) {
 	want(t, "afterwards", s.play(time.Minute, tenants(1, hang)...), Census{})
 }
 
+// busy returns the requests of one tenant, of which so many fail.
+func busy(requests, failures int) []Ending {
+	return append(slices.Repeat(tenants(1, failure), failures), slices.Repeat(tenants(1, answer), requests-failures)...)
+}
+
+func TestAMinuteCountsAgainstAVoteFromATenthOverAllNodes(t *testing.T) {
+	for failures, voters := range []int{1, 1, 1, 0} { // of 30 requests; with two, two nodes have a tenth
+		s := newSite(3)
+		want(t, fmt.Sprint(failures, " failures"), s.play(10*time.Minute, busy(30, failures)...), Census{Voters: voters})
+	}
+}
+
+func TestA403WithoutATenantBelongsToAVoterOrElseToTheAddress(t *testing.T) {
+	subjects := func(n int, c Cause) []Ending {
+		list := strangers(n, c)
+		for i := range list {
+			list[i].Subject = fmt.Sprint("user-", i)
+		}
+		return list
+	}
+	elsewhere := func(list []Ending) []Ending {
+		for i := range list {
+			list[i].Address = addressOf(100 + i)
+		}
+		return list
+	}
+	oneAccount := subjects(4, wrong403)
+	for i := range oneAccount {
+		oneAccount[i].Subject = "user-0"
+	}
+	for name, c := range map[string]struct {
+		usual, then []Ending
+		want        Census
+	}{
+		"users lose their tenants": {tenants(4, answer), subjects(4, wrong403), Census{4, 4, wrong403}},
+		"at new addresses":         {tenants(4, answer), elsewhere(subjects(4, wrong403)), Census{}},
+		"another status":           {tenants(4, answer), subjects(4, denial), Census{}},
+		"subjects are customers":   {subjects(4, answer), elsewhere(subjects(4, wrong403)), Census{4, 4, wrong403}},
+		"a voter visits tenants": {
+			append(tenants(4, answer), elsewhere(subjects(1, answer))...), oneAccount, Census{1, 1, wrong403},
+		},
+	} {
+		s := newSite(3)
+		s.play(30*time.Minute, c.usual...)
+		want(t, name, s.play(5*time.Minute, c.then...), c.want)
+	}
+}
+
+// TestOneAccountNeitherRaisesNorHidesAnOutage lets an account with many users, tokens and addresses end its requests in
+// every way.
+func TestOneAccountNeitherRaisesNorHidesAnOutage(t *testing.T) {
+	for _, cause := range []Cause{answer, hang, failure, denial, wrong401, wrong403, noKeys} {
+		var flood []Ending
+		for i := range 60 {
+			e := Ending{Subject: "mallory", Address: addressOf(100 + i), Cause: cause}
+			if i%2 == 0 {
+				e.Tenant, e.Subject = "evil", fmt.Sprint(i)
+			}
+			flood = append(flood, e)
+		}
+		s := newSite(3)
+		s.play(20*time.Minute, append(tenants(8, answer), Ending{Tenant: "evil", Address: addressOf(100), Cause: answer})...)
+		if got := s.play(3*time.Minute, flood...); got.CutOff > 1 {
+			t.Errorf("%+v at night: %+v", cause, got)
+		}
+		got := s.play(2*time.Minute, append(flood, tenants(8, denial)...)...)
+		if got.CutOff < 8 || got.Voters > 10 || got.Cause != denial {
+			t.Errorf("%+v during an outage: %+v", cause, got)
+		}
+	}
+}
+
 func TestTheRestOfTheMinuteOfAStartGivesNoVote(t *testing.T) {
 	s := &site{now: noon.Add(40 * time.Second)}
 	s.nodes = []*Watch{New(s.now, 1, func() int { return 0 })}
@@ -170,9 +246,10 @@ func TestARejectionBelongsToTheOnlyCustomerAtItsAddress(t *testing.T) {
 			s.now = s.now.Add(24 * time.Hour)
 			s.step(tenants(4, answer)...)
 		}, wrong401, Census{4, 4, wrong401}},
-		"a day later":   {func(s *site) { s.now = s.now.Add(24 * time.Hour) }, wrong401, Census{}},
-		"another error": {func(*site) {}, Cause{Fate: Rejected, Status: 503, Error: "auth-unavailable"}, Census{}},
-		"no rejection":  {func(*site) {}, hang, Census{}},
+		"a day later":       {func(s *site) { s.now = s.now.Add(24 * time.Hour) }, wrong401, Census{}},
+		"a 503":             {func(*site) {}, noKeys, Census{4, 4, noKeys}},
+		"the service's 401": {func(*site) {}, denial, Census{}},
+		"no rejection":      {func(*site) {}, hang, Census{}},
 	} {
 		s := newSite(1)
 		s.play(30*time.Minute, tenants(4, answer)...)
@@ -221,6 +298,7 @@ func TestAClockThatIsSetBackStopsNothing(t *testing.T) {
 // TestTheCensusIsThatOfAListOfAllRequests has a judge that keeps every request of a random hour.
 func TestTheCensusIsThatOfAListOfAllRequests(t *testing.T) {
 	const customers = 6
+	goOn := [customers]float64{0.9, 0.8, 0.6, 0.5, 0.25, 0.15} // the probability of another request in a step
 	for seed := range uint64(6) {
 		random, s := rand.New(rand.NewPCG(seed, 0)), newSite(1+int(seed%3))
 		var good, bad [customers][]int // for each step
@@ -235,7 +313,7 @@ func TestTheCensusIsThatOfAListOfAllRequests(t *testing.T) {
 			var expected Census
 			for c := range customers {
 				good[c], bad[c] = append(good[c], 0), append(bad[c], 0)
-				for random.IntN(2+c) == 0 {
+				for random.Float64() < goOn[c] {
 					e := tenants(customers, answer)[c]
 					if random.IntN(30) == 0 || (n/40%5 == 4 && random.IntN(4) > 0) {
 						e.Cause = hang
@@ -248,7 +326,10 @@ func TestTheCensusIsThatOfAListOfAllRequests(t *testing.T) {
 				active, spoilt := 0, 0
 				for end := 6; end < n; end += 6 {
 					active += min(1, sum(good[c], end-6, end)+sum(bad[c], end-6, end))
-					spoilt += min(1, sum(bad[c], end-6, end))
+					lost := sum(bad[c], end-6, end)
+					if lost > 0 && float64(lost)/float64(lost+sum(good[c], end-6, end)) >= 0.1 {
+						spoilt++
+					}
 				}
 				answered, unanswered := sum(good[c], n-12, n), sum(bad[c], n-12, n)
 				if answered+unanswered > 0 && active > 0 && 4*spoilt <= active {

@@ -23,11 +23,12 @@ const (
 	MaxWindow = 366 * 24 * time.Hour
 )
 
-// Whom a limit counts together. The limit of a route may also count by "address" or by "route".
+// Whom a limit counts together. The limit of a route may also count by "address".
 const (
 	ByTenant  = "tenant"
 	BySubject = "subject"
 	ByKey     = "key"
+	ByRoute   = "route" // all callers together
 )
 
 // Source says who has set the usual size of a limit.

@@ -6784,6 +6784,8 @@ export interface components {
             customers?: {
                 /** @description Those of them that get no answer. */
                 cut_off: number;
+                /** @description A regular expression that selects their lines among those with that status. */
+                pattern?: string;
                 /** @description The status of its requests, as a search of the log takes it. */
                 status?: string;
                 /** @description The active customers that are usually answered. */
