@@ -35,7 +35,7 @@ func (v *validator) serviceSettingsOfPolicy(path string, rt *Route) {
 	if o == nil || o.URL == "auto" || v.broken(path+".openapi") {
 		return
 	}
-	if !isDocumentPath(o.URL) {
+	if !IsDocumentPath(o.URL) {
 		v.invalid(path+".openapi.url", o.URL, "is not a path at the pods of the Service",
 			"write auto, or a path of up to 256 characters such as /v3/api-docs")
 	}

@@ -239,7 +239,7 @@ func (v *validator) openAPI(path string, o *OpenAPI) {
 		v.errorf(path, "add url or file", "the document is neither at a url nor in a file")
 	case o.Path() == "":
 		v.withoutUser(path+".url", v.url(path+".url", o.URL, "http", "https"), "leave user and password out")
-	case !isDocumentPath(o.Path()):
+	case !IsDocumentPath(o.Path()):
 		v.invalid(path+".url", o.URL, "is not a plain path at the service's instances",
 			"write up to 256 letters, digits and ._~-/ as in /api/v1/openapi.json, or the whole URL")
 	}
@@ -247,7 +247,7 @@ func (v *validator) openAPI(path string, o *OpenAPI) {
 
 var documentPath = regexp.MustCompile(`^(?:/[\w.~-]+)+/?(?:\?[\w.~=&-]*)?$`)
 
-// isDocumentPath reports whether a path can be appended to the URL of an instance without leading elsewhere.
-func isDocumentPath(path string) bool {
+// IsDocumentPath reports whether a path can be appended to the URL of an instance without leading elsewhere.
+func IsDocumentPath(path string) bool {
 	return len(path) <= 256 && documentPath.MatchString(path) && !strings.Contains(path, "..")
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/cmd/importer/draft"
-	"sluice/cmd/importer/openapi"
 	"sluice/conf"
 	"sluice/internal/atomicfile"
 	"sluice/internal/must"
@@ -68,9 +67,13 @@ func (f *newFile) checkOverwrite() error {
 		return Usagef("-o %s and --config - would both write to standard output; name a file", f.out.format)
 	}
 	if f.path != "-" && !f.force && exists(f.path) {
-		return fmt.Errorf("%s exists; name another file with --config, or replace it with --force", f.path)
+		return existsError(f.path)
 	}
 	return nil
+}
+
+func existsError(path string) error {
+	return fmt.Errorf("%s exists; name another file with --config, or replace it with --force", path)
 }
 
 // forService reports whether the system's service reads the file, which packages make below another root.
@@ -88,10 +91,15 @@ func (f *newFile) write(cmd *cobra.Command, text []byte) error {
 		_, err := cmd.OutOrStdout().Write(text)
 		return err
 	}
-	if err := f.create(text); err != nil || !f.forService() {
+	return f.save(cmd, f.path, text)
+}
+
+// save writes the configuration, or a file beside it.
+func (f *newFile) save(cmd *cobra.Command, path string, text []byte) error {
+	if err := f.create(path, text); err != nil || !f.forService() {
 		return err
 	}
-	return f.shareWithService(cmd)
+	return f.shareWithService(cmd, path)
 }
 
 // serviceGroup is the group of the system's service.
@@ -99,13 +107,13 @@ const serviceGroup = "sluice"
 
 // shareWithService lets the system's service read the file. While its group does not exist, as during an installation,
 // everybody must be able to.
-func (f *newFile) shareWithService(cmd *cobra.Command) error {
-	if filepath.Clean(f.path) == systemConfig && changeGroup(f.path, serviceGroup) == nil {
-		return os.Chmod(f.path, 0o640)
+func (f *newFile) shareWithService(cmd *cobra.Command, path string) error {
+	if filepath.Clean(f.path) == systemConfig && changeGroup(path, serviceGroup) == nil {
+		return os.Chmod(path, 0o640)
 	}
-	cmd.PrintErrf("Everybody can read %s, because the service must. Put secrets into %s.\n", f.path,
-		filepath.Join(filepath.Dir(f.path), "environment"))
-	return os.Chmod(f.path, 0o644)
+	cmd.PrintErrf("Everybody can read %s, because the service must. Put secrets into %s.\n", path,
+		filepath.Join(filepath.Dir(path), "environment"))
+	return os.Chmod(path, 0o644)
 }
 
 func changeGroup(path, name string) error {
@@ -122,17 +130,17 @@ func changeGroup(path, name string) error {
 
 // create writes a file that only its owner can read, because it may have secrets, now or later. A file that is replaced
 // keeps its mode.
-func (f *newFile) create(text []byte) error {
+func (f *newFile) create(path string, text []byte) error {
 	mode := fs.FileMode(0o600)
 	if f.force {
-		if old, err := os.Stat(f.path); err == nil {
+		if old, err := os.Stat(path); err == nil {
 			mode = old.Mode().Perm()
 		}
-		return atomicfile.Write(f.path, text, mode)
+		return atomicfile.Write(path, text, mode)
 	}
-	file, err := os.OpenFile(f.path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if errors.Is(err, fs.ErrExist) {
-		return f.checkOverwrite()
+		return existsError(path)
 	}
 	if err == nil {
 		_, err = file.Write(text)
@@ -183,42 +191,4 @@ func reportProtection(out io.Writer, d *draft.Draft) error {
 		fmt.Fprintf(out, "  %s\n", visibleLine(strings.ReplaceAll(r.String(), d.Folder+"/", "")))
 	}
 	return ErrReported
-}
-
-func newInit(compile func(*conf.Document) conf.Problems) *cobra.Command {
-	f := newFile{end: moreSettings}
-	cmd := &cobra.Command{
-		Use:   "init [OPENAPI]",
-		Short: "Write a configuration to start from",
-		Long: `init writes sluice.yaml with comments: a service, a route, a quota and security headers. OPENAPI
-is the file or the URL of an OpenAPI document, or of a service that has one. Then the file has a
-route for each path in it, and one for all other paths. Health checks use no quota. The document
-names the endpoints in usage and logs, and invalid requests are reported but not rejected.`,
-		Example: "  sluice init\n  sluice init http://127.0.0.1:8000/openapi.json",
-		Args:    argsFrom(0, 1, "at most one OPENAPI"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := f.checkOverwrite(); err != nil {
-				return err
-			}
-			if len(args) == 1 {
-				return f.fromDocument(cmd, args[0], compile)
-			}
-			if err := f.write(cmd, startingFile); err != nil {
-				return err
-			}
-			switch {
-			case f.forService():
-				fmt.Fprintf(cmd.ErrOrStderr(), "%s: written\n", f.path)
-			case f.path != "-":
-				fmt.Fprintf(cmd.ErrOrStderr(), "%s: change it, and start the gateway with: sluice serve\n", f.path)
-				fmt.Fprintln(cmd.ErrOrStderr(), openapi.NoAuthentication)
-			}
-			if f.path != "-" {
-				fmt.Fprintln(cmd.ErrOrStderr(), openapi.SmallQuota)
-			}
-			return f.report(cmd, nil)
-		},
-	}
-	f.add(cmd)
-	return cmd
 }

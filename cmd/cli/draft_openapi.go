@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,7 +19,6 @@ import (
 	"sluice/cmd/importer/draft"
 	"sluice/cmd/importer/openapi"
 	"sluice/conf"
-	"sluice/internal/callout"
 	waf "sluice/waf/openapi"
 )
 
@@ -33,7 +33,7 @@ const (
 
 // fromDocument writes the routes of an OpenAPI document, which is a URL or a file.
 func (f *newFile) fromDocument(cmd *cobra.Command, from string, compile func(*conf.Document) conf.Problems) error {
-	served := strings.HasPrefix(from, "http://") || strings.HasPrefix(from, "https://")
+	served := isServed(from)
 	var text []byte
 	var err error
 	if served {
@@ -70,7 +70,13 @@ func (f *newFile) fromDocument(cmd *cobra.Command, from string, compile func(*co
 	for _, note := range notes {
 		fmt.Fprintln(cmd.ErrOrStderr(), noControls(note))
 	}
+	fmt.Fprintln(cmd.ErrOrStderr(), f.tokenAdvice())
 	return nil
+}
+
+// isServed tells a URL from the name of a file.
+func isServed(from string) bool {
+	return strings.HasPrefix(from, "http://") || strings.HasPrefix(from, "https://")
 }
 
 // locateDocument keeps the service's setting openapi only if the gateway will be able to read the document. A file that
@@ -95,18 +101,8 @@ func (f *newFile) locateDocument(ctx context.Context, service *draft.Element[con
 
 // gatewayCanFetch reports whether a URL responds without a password, a proxy or a redirect.
 func gatewayCanFetch(ctx context.Context, address string) bool {
-	ctx, cancel := context.WithTimeout(ctx, documentTimeout)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
-	if err != nil || r.URL.User != nil {
-		return false
-	}
-	resp, err := callout.NewClient(callout.Options{Direct: true}).Do(r)
-	if err != nil {
-		return false
-	}
-	resp.Body.Close()
-	return resp.StatusCode == http.StatusOK
+	at, err := url.Parse(address)
+	return err == nil && at.User == nil && probe(ctx, address, documentTimeout).Status == http.StatusOK
 }
 
 // nameOf returns the name of a file in the configuration, or "" if the gateway may be unable to read it. The system's

@@ -9,6 +9,10 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+	"time"
+
+	"sluice/cmd/importer/apifile"
+	"sluice/internal/callout"
 )
 
 // otherDocuments are where services have their OpenAPI document when it is not at usualDocument. The first is that of
@@ -141,4 +145,20 @@ func findHealthChecks(ctx context.Context, document string) (paths []string) {
 		}
 	}
 	return paths
+}
+
+// probe sends GET as the gateway would: without a proxy, and without following a redirect.
+func probe(ctx context.Context, address string, timeout time.Duration) apifile.Response {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil {
+		return apifile.Response{}
+	}
+	resp, err := callout.NewClient(callout.Options{Direct: true}).Do(r)
+	if err != nil {
+		return apifile.Response{}
+	}
+	resp.Body.Close()
+	return apifile.Response{Status: resp.StatusCode, ContentType: resp.Header.Get("Content-Type")}
 }

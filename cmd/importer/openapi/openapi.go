@@ -1,4 +1,5 @@
-// Package openapi makes a draft from the OpenAPI document of a service.
+// Package openapi reads the OpenAPI document of a service: as a draft with a route for each path, or as a list of its
+// operations.
 package openapi
 
 import (
@@ -12,7 +13,6 @@ import (
 
 	"sluice/cmd/importer/draft"
 	"sluice/conf"
-	"sluice/waf/openapi"
 )
 
 // methods are the members of a path that are operations.
@@ -25,6 +25,14 @@ const NoAuthentication = "All callers are anonymous. To turn authentication on, 
 // SmallQuota is the note for the quota of a new file.
 const SmallQuota = "Each address without a token may send 100 requests an hour, and then gets 429. One visit to a " +
 	"web application can need more: raise limits.anonymous in the file."
+
+// OwnLogin is the advice for a service that signs its own tokens.
+const OwnLogin = `If the service signs its own tokens, sluice needs an authorizer to learn who calls: see "Use your ` +
+	`own login" in the manual (docs/guides/authorization.md).`
+
+// IsGatewayProbe reports whether the gateway serves a path itself. A route with exactly that path would give it to the
+// service, and a stop of the service would then fail the gateway's liveness probe.
+func IsGatewayProbe(path string) bool { return path == "/healthz" || path == "/readyz" }
 
 // Probed is what a running service has shown beyond its document.
 type Probed struct {
@@ -39,10 +47,7 @@ type Probed struct {
 // that to it. A file may describe what another gateway has checked. So its protected operations require a credential,
 // and then all other paths do, too, because a service may take /Admin or /admin/ for /admin.
 func Read(from string, text []byte, probed Probed) (d *draft.Draft, notes []string, _ error) {
-	if _, err := openapi.Parse(text); err != nil { // it has the better messages
-		return nil, nil, fmt.Errorf("%s: %w", from, err)
-	}
-	root, err := draft.Parse(from, text)
+	root, err := parse(from, text)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -71,8 +76,11 @@ func Read(from string, text []byte, probed Probed) (d *draft.Draft, notes []stri
 	for _, path := range probed.HealthChecks {
 		routes.add(route{path: strip + path, auth: "none", health: true})
 	}
+	ofGateway := func(r route) bool { return IsGatewayProbe(r.path) }
+	routes = slices.DeleteFunc(routes, ofGateway)
+	routes = slices.DeleteFunc(routes.withOtherSlash(), ofGateway)
 	var health, open, protected []*draft.Route
-	for _, r := range routes.withOtherSlash() {
+	for _, r := range routes {
 		e := &draft.Route{Value: conf.Route{Path: r.path, Methods: r.methods, Service: name, Auth: r.auth}}
 		e.Value.Strip = strip
 		switch {
@@ -118,7 +126,7 @@ func leaveToService(protected []*draft.Route, rest *draft.Route) (notes []string
 	protected[0].Heading = "The service checks the credentials of these operations. For tenants and their quotas, " +
 		"name the issuer of the tokens below auth, and remove auth: none here and from " + rest.Value.Path + "."
 	return []string{"The service checks the credentials of " + count(protected) +
-		" itself. The file says how to let sluice check them."}
+		" itself. The file says how to let sluice check them.", OwnLogin}
 }
 
 // requireToken closes the route for all other paths if some route requires a token, and returns what to tell the user.
@@ -253,7 +261,7 @@ func documentSettings(from string, root draft.Value) *conf.OpenAPI {
 	default:
 		o.URL = from
 	}
-	if root.Get("components").Get("schemas").Get("HTTPValidationError").Exists() {
+	if isFastAPI(root) {
 		o.Errors = "fastapi" // the clients of such a service read that form
 	}
 	return o

@@ -1,0 +1,13 @@
+// Package apifile writes the api.yaml of sluice init: an issuer, three tiers, one service, its routes and tests. The
+// same file serves on a laptop and in production, where variables replace the defaults of the service and the issuer.
+//
+// These always hold:
+//
+//   - Of a token, only its issuer, its audience and the names of two claims reach a file, a note or an error.
+//   - The only open routes are health checks, each with an exact path and GET.
+//   - No narrower route takes a request from the route of an admin prefix, even after a comment became a route.
+//   - Text from a token or a document is never read as YAML, CEL or a variable.
+//   - The files pass sluice check.
+//
+// The package verifies no token, and touches neither the network nor the disk.
+package apifile

@@ -1,0 +1,160 @@
+package apifile
+
+import (
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	"sluice/cmd/importer/openapi"
+	"sluice/conf"
+)
+
+// operation is one of the document, with its pattern below the root path.
+type operation struct {
+	openapi.Operation
+	pattern string
+	exact   bool // see patternOf
+}
+
+// route is a route of the file. Its path is below the root path.
+type route struct {
+	path   string
+	method string // empty: all
+	admin  bool   // it needs the own organization and the permission
+	upload bool
+}
+
+// routes are all routes beside the one for every other path.
+type routes struct {
+	root       string
+	operations []operation
+
+	admin   []route // the closed prefixes
+	uploads []route
+	health  []route // open
+	offered []route // open, but only comments
+	guards  []route // they keep their paths closed although an open route, or one for uploads, also matches
+
+	taken map[route]bool // by the shape of the path, and the method
+}
+
+// newRoutes chooses the routes for the operations below a root path. health are the paths of the health checks.
+func newRoutes(root string, operations []operation, health []string) *routes {
+	r := &routes{root: root, operations: operations, taken: map[route]bool{}}
+	r.closeAdminPrefixes()
+	for _, o := range operations {
+		if o.TakesFile {
+			r.add(&r.uploads, route{path: withSubfolders(o.pattern), method: o.Method, upload: true})
+		}
+	}
+	for _, path := range health {
+		r.openHealthCheck(path)
+	}
+	offers := r.offers()
+	for _, narrow := range slices.Concat(r.uploads, offers) {
+		r.guardAdminPrefixes(narrow)
+	}
+	for _, open := range offers {
+		r.guardSecuredOperations(open)
+	}
+	for _, open := range offers {
+		r.add(&r.offered, open)
+	}
+	return r
+}
+
+// add appends a route to a list, unless the file has one for its requests. A route below an admin prefix repeats the
+// rules of that prefix.
+func (r *routes) add(list *[]route, rt route) {
+	key := route{path: conf.PathShape(rt.path), method: rt.method}
+	if r.taken[key] || openapi.IsGatewayProbe(r.root+rt.path) {
+		return
+	}
+	r.taken[key] = true
+	rt.admin = rt.admin || r.isAdmin(rt.path)
+	*list = append(*list, rt)
+}
+
+func (r *routes) isAdmin(pattern string) bool {
+	return slices.ContainsFunc(r.admin, func(prefix route) bool { return covers(prefix.path, pattern) })
+}
+
+// adminPrefix matches a pattern up to its first segment admin.
+var adminPrefix = regexp.MustCompile(`(?i)^(.*?/admin)(/|$)`)
+
+// closeAdminPrefixes closes each prefix with an operation that names no credential. The service may not check who calls
+// that one, so every customer would reach it.
+func (r *routes) closeAdminPrefixes() {
+	for _, o := range r.operations {
+		if found := adminPrefix.FindStringSubmatch(o.pattern); found != nil && !o.Secured {
+			r.add(&r.admin, route{path: found[1] + "/*", admin: true})
+		}
+	}
+}
+
+// pathParameter matches a last parameter whose name says that it may have slashes. A document cannot say that.
+var pathParameter = regexp.MustCompile(`(?i)/\{\w*path\w*\}$`)
+
+func withSubfolders(pattern string) string { return pathParameter.ReplaceAllString(pattern, "/*") }
+
+// openHealthCheck opens GET of a path. That also opens HEAD, unless HEAD is another operation there.
+func (r *routes) openHealthCheck(path string) {
+	r.add(&r.health, route{path: path, method: http.MethodGet})
+	for _, o := range r.operations {
+		if o.Method == http.MethodHead && overlap(withSubfolders(o.pattern), path) && !o.isHealthCheck() {
+			r.add(&r.guards, route{path: path, method: http.MethodHead})
+		}
+	}
+}
+
+// offers returns the routes for operations that may be meant for everybody, such as webhooks. In a document without
+// any security, that could be said of all, so there are none.
+func (r *routes) offers() (offers []route) {
+	if !slices.ContainsFunc(r.operations, func(o operation) bool { return o.Secured }) {
+		return nil
+	}
+	for _, o := range r.operations {
+		if o.exact && !o.Secured && !o.TakesFile && !o.isHealthCheck() && !r.isAdmin(o.pattern) {
+			offers = append(offers, route{path: o.pattern, method: o.Method})
+		}
+	}
+	return offers
+}
+
+// guardAdminPrefixes keeps the paths closed that a route would take from an admin prefix, as /files/{name} takes
+// /files/admin from /{org}/admin/*.
+func (r *routes) guardAdminPrefixes(narrow route) {
+	for _, prefix := range r.admin {
+		both, overlaps := meet(prefix.path, narrow.path)
+		if overlaps && outranks(narrow.path, prefix.path) {
+			r.add(&r.guards, route{path: both, method: narrow.method})
+		}
+	}
+}
+
+// guardSecuredOperations keeps the operations closed that an open route would also match, as /users/{id} matches
+// /users/me.
+func (r *routes) guardSecuredOperations(open route) {
+	for _, o := range r.operations {
+		served := o.Method == open.method || o.Method == http.MethodHead && open.method == http.MethodGet
+		if !o.Secured || !served || !overlap(o.pattern, open.path) {
+			continue
+		}
+		isWider := covers(o.pattern, open.path) && !covers(open.path, o.pattern)
+		if o.Method == open.method && isWider {
+			continue // the service takes /users/signup before /users/{id}, too
+		}
+		both, _ := meet(o.pattern, open.path)
+		r.add(&r.guards, route{path: both, method: o.Method})
+	}
+}
+
+// unknownPath returns a path that no operation has, so that a test with it outlasts the opening of any of them.
+func (r *routes) unknownPath() string {
+	path := "/any/path"
+	for slices.ContainsFunc(r.operations, func(o operation) bool { return overlap(o.pattern, path) }) {
+		path = "/any/other" + strings.TrimPrefix(path, "/any")
+	}
+	return path
+}

@@ -1,0 +1,112 @@
+package apifile
+
+import (
+	"cmp"
+	"errors"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	"sluice/cmd/importer/openapi"
+)
+
+// Service is what is known of the service. Every field may be empty.
+type Service struct {
+	URL          string // its scheme and host
+	Document     *openapi.Description
+	DocumentPath string // at which the gateway can fetch the document
+	Strip        string // a prefix that the service has in its links, and that it expects a proxy to remove
+
+	// Probe sends GET for a path to the running service, without a credential.
+	Probe func(path string) Response
+}
+
+// Response is the response to a probe. It is empty if there was none.
+type Response struct {
+	Status      int
+	ContentType string
+}
+
+func (r Response) ok() bool { return r.Status >= 200 && r.Status < 300 }
+
+// upstream returns the URL of the service.
+func (s *Service) upstream() string {
+	if s.URL == "" && s.Document != nil && s.Document.Server.Host != "" {
+		return cmp.Or(s.Document.Server.Scheme, "https") + "://" + s.Document.Server.Host
+	}
+	return cmp.Or(s.URL, "http://127.0.0.1:8000")
+}
+
+// root returns the path below which clients find the operations, without a trailing slash. It begins with Strip.
+func (s *Service) root() (string, error) {
+	root := ""
+	if s.Document != nil {
+		root = strings.TrimRight(s.Document.Server.Path, "/")
+	}
+	if !strings.HasPrefix(root+"/", s.Strip+"/") {
+		root = s.Strip + root
+	}
+	pattern, exact := patternOf(root + "/")
+	if !exact || pattern != root+"/" || strings.Contains(pattern, "{") {
+		return "", errors.New("the root path of the service, or the path of the first URL in its document's servers, " +
+			"is not a plain path such as /api/v1; correct it")
+	}
+	return root, nil
+}
+
+func (s *Service) operations() (all []operation) {
+	if s.Document == nil {
+		return nil
+	}
+	for _, o := range s.Document.Operations {
+		pattern, exact := patternOf(o.Path)
+		all = append(all, operation{o, pattern, exact})
+	}
+	return all
+}
+
+// healthPath matches the paths of health checks. It is stricter than that of a file without an issuer, because a match
+// is open to everybody: /status or /patients/7/health may be a tenant's data.
+var healthPath = regexp.MustCompile(
+	`(?i)^(/(api|v\d+|utils))*/_?(health([-_]?check)?z?(/(live|ready))?|livez|readyz|liveness|readiness)/?$`)
+
+func (o operation) isHealthCheck() bool {
+	reads := o.Method == http.MethodGet || o.Method == http.MethodHead
+	return reads && o.exact && !o.Secured && !o.NeedsInput && !o.TakesFile && healthPath.MatchString(o.pattern)
+}
+
+// healthChecks returns the paths of the health checks. The service gets them below prefix.
+func (s *Service) healthChecks(prefix string, operations []operation) (paths []string) {
+	// FastAPI runs the first handler whose path matches, and lists the paths in that order.
+	handler := func(path string) int {
+		return slices.IndexFunc(operations, func(o operation) bool {
+			return o.Method == http.MethodGet && overlap(withSubfolders(o.pattern), path)
+		})
+	}
+	for i, o := range operations {
+		if o.isHealthCheck() && handler(o.pattern) == i {
+			paths = append(paths, o.pattern)
+		}
+	}
+	const usual = "/health" // services often leave it out of their document
+	if len(paths) > 0 || s.Probe == nil || handler(usual) >= 0 {
+		return paths
+	}
+	// A front end, or a handler for all paths, responds in the same way to a path that does not exist.
+	if got := s.Probe(prefix + usual); got.ok() && got != s.Probe(prefix+"/sluice-init-no-such-path") {
+		return []string{usual}
+	}
+	return nil
+}
+
+// activeCheck returns the path at which the gateway checks the service's instances, or "". A check that fails now may
+// need a credential, and would then take every instance out.
+func (s *Service) activeCheck(prefix string, paths []string) string {
+	for _, path := range paths {
+		if s.Probe == nil || s.Probe(prefix+path).ok() {
+			return prefix + path
+		}
+	}
+	return ""
+}
