@@ -9,7 +9,8 @@ replicas: 3
 
 # The content of sluice.yaml, as a mapping or as text (--set-file config=sluice.yaml). Without listeners, there is one
 # on port 8080. One on 127.0.0.1, such as sluice init writes, is opened to the network. The chart sets the addresses of
-# admin and cluster, and the name, folder and drain times of node.
+# admin and cluster, and the name, folder and drain times of node. If sluice init has written an api.yaml, give that
+# file, and set ISSUER, AUDIENCE and SERVICE_URL in extraEnv: their defaults are those of development.
 config:
 #  services:
 #    items: {upstreams: ["http://items:8000"]}

@@ -41,6 +41,9 @@ sluice.dev/{{ ternary "gateway-controller" .Values.gatewayAPI.className (eq .Val
   {{- $given = fromYaml $given }}
   {{- with $given.Error }}{{ fail (printf "config is not YAML; sluice check FILE shows where: %s" .) }}{{ end }}
 {{- end }}
+{{- if and (eq (toString $given.include) "api.yaml") (not .Values.extraVolumeMounts) (not .Values.existingConfigMap) }}
+  {{- fail "config includes api.yaml, which the pods would not have. Use that file instead: --set-file config=api.yaml" }}
+{{- end }}
 {{- $_ := unset ($given.node | default dict) "name" }}{{/* each pod has its own */}}
 {{- $listener := dict "address" ":8080" }}
 {{- $private := list "10.0.0.0/8" "172.16.0.0/12" "192.168.0.0/16" "100.64.0.0/10" "fc00::/7" }}
