@@ -38,6 +38,8 @@ const (
 	Host = "api.acme.example"
 	// AppOrigin is the origin of the pages that may call the API.
 	AppOrigin = "https://app.acme.example"
+	// AdminOrg is the id of the operator's own organization.
+	AdminOrg = "org_staff"
 )
 
 // Files are the names of the example's files.
@@ -65,18 +67,30 @@ type Example struct {
 
 // Start runs the example until the test ends. It returns when HAProxy has found all nodes ready.
 func Start(t testing.TB, edits ...Edit) *Example {
-	e := &Example{t: t, owner: t, Dir: testkit.Example(t, "production", Files...)}
+	e := New(t, testkit.Example(t, "production", Files...))
+	service := testkit.StartFastAPI(t).URL
+	e.Values["SERVICE_URL"] = service
+	e.Values["DEDICATED_URL"] = dedicatedDeployment(t, service)
+	for _, edit := range edits {
+		edit(e)
+	}
+	e.prepare()
+	e.Install()
+	return e
+}
+
+// New starts the neighbours of an example that is or will be in dir, and chooses its Values, except for the services.
+func New(t testing.TB, dir string) *Example {
+	e := &Example{t: t, owner: t, Dir: dir}
 	e.startIssuer()
 	e.startReceiver()
-	service := testkit.StartFastAPI(t).URL
 	e.Database = pgtest.Start(t)
 	e.Values = map[string]string{
 		"PUBLIC_ADDRESS": testkit.FreeAddr(t), "BALANCER_IP": "127.0.0.2",
 		"POSTGRES_IP": "127.0.0.1", "REDIS_IP": "127.0.0.4",
 		"GW1_IP": "127.0.0.5", "GW2_IP": "127.0.0.6", "GW3_IP": "127.0.0.7",
-		"SERVICE_URL": service, "DEDICATED_URL": dedicatedDeployment(t, service), "APP_ORIGIN": AppOrigin,
+		"APP_ORIGIN": AppOrigin, "ADMIN_ORG": AdminOrg,
 		"ISSUER": e.Issuer.URL(), "AUDIENCE": e.Issuer.Audience(), "ALERT_WEBHOOK": "http://" + e.ReceiverLink.Addr,
-		"ADMIN_ORG":     "org_staff",
 		"POSTGRES_PORT": portOf(e.Database.Addr()),
 		"POSTGRES_DIR":  e.psql("-Atc", "SHOW data_directory") + "/sluice",
 		"REDIS_DIR":     e.folder("redis"), "DATA_DIR": "data", "LOG_DIR": "data",
@@ -84,14 +98,15 @@ func Start(t testing.TB, edits ...Edit) *Example {
 	for _, name := range []string{"GATEWAY_PORT", "ADMIN_PORT", "GOSSIP_PORT", "REDIS_PORT"} {
 		e.Values[name] = portOf(testkit.FreeAddr(t))
 	}
-	for _, edit := range edits {
-		edit(e)
-	}
-	e.prepare()
+	return e
+}
 
+// Install starts the programs with the folders that prepare has written. It returns when HAProxy has found all nodes
+// ready.
+func (e *Example) Install() {
 	e.installPostgreSQL()
 	redisAddress := net.JoinHostPort(e.Values["REDIS_IP"], e.Values["REDIS_PORT"])
-	e.Redis = redistest.StartFile(t, filepath.Join(e.folder("redis"), "redis.conf"), redisAddress)
+	e.Redis = redistest.StartFile(e.t, filepath.Join(e.folder("redis"), "redis.conf"), redisAddress)
 	for number := 1; number <= 3; number++ {
 		n := e.newNode(number)
 		e.Nodes = append(e.Nodes, n)
@@ -101,7 +116,6 @@ func Start(t testing.TB, edits ...Edit) *Example {
 		n.Process.WaitReady("http://" + n.Admin + "/readyz")
 	}
 	e.startBalancer()
-	return e
 }
 
 // In returns the example for a subtest. A failed call then fails the subtest, and clients end with it.
@@ -186,9 +200,10 @@ func (e *Example) Output(cmd *exec.Cmd) string {
 // assignment matches a line of a file environment.
 var assignment = regexp.MustCompile(`(?m)^\w+=.*`)
 
-// prepare replaces the values in the file environment, so that nothing leaves this machine, and runs the script.
-func (e *Example) prepare() {
-	text := assignment.ReplaceAllStringFunc(e.Read(e.Dir, "environment"), func(line string) string {
+// Environment returns the text of a file environment with e.Values in place of its own, so that nothing leaves this
+// machine.
+func (e *Example) Environment(shipped string) string {
+	return assignment.ReplaceAllStringFunc(shipped, func(line string) string {
 		name, _, _ := strings.Cut(line, "=")
 		if name == "REDIS_TIMEOUT" {
 			return line // a longer one would hide faults that users meet
@@ -198,7 +213,11 @@ func (e *Example) prepare() {
 		}
 		return name + "=" + e.Values[name]
 	})
-	e.Write(filepath.Join(e.Dir, "environment"), text)
+}
+
+// prepare writes the file environment and a certificate for the API, and runs the script.
+func (e *Example) prepare() {
+	e.Write(filepath.Join(e.Dir, "environment"), e.Environment(e.Read(e.Dir, "environment")))
 	e.Output(exec.Command("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
 		"-subj", "/CN="+Host, "-addext", "subjectAltName=DNS:"+Host, "-days", "90",
 		"-out", filepath.Join(e.Dir, "api.pem"), "-keyout", filepath.Join(e.Dir, "api-key.pem")))
