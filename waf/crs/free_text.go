@@ -46,8 +46,8 @@ func withoutText(r *Request, limits *Limits) *Request {
 
 func mentionsFileName(line string) bool { return strings.Contains(strings.ToLower(line), "filename") }
 
-// longTextBytes is the size from which a value counts for [Verdict.LongText]. One false positive in a name or an id is
-// no reason to stop inspecting the bodies of a route.
+// longTextBytes is the size from which a value counts for [Verdict.LongText], or a body that has the value in a list.
+// One false positive in a name or an id is no reason to stop inspecting the bodies of a route.
 const longTextBytes = 1 << 10
 
 // isMostlyBody reports whether the body of a request is larger than its head.
@@ -61,7 +61,7 @@ func isMostlyBody(r *Request) bool {
 	return len(r.Body) > head
 }
 
-// matchesLongText reports whether a rule has matched a long value of the body.
+// matchesLongText reports whether a rule has matched a long value of the body, or a string in a list of a long body.
 func (in *inspection) matchesLongText(tx state, what found, r *Request) bool {
 	if len(r.Body) < longTextBytes {
 		return false
@@ -82,16 +82,19 @@ func (in *inspection) matchesLongText(tx state, what found, r *Request) bool {
 }
 
 // longArguments returns the names, in lower case, of the arguments that have only long values of the body. A match
-// tells its argument's name, but has the value only after the rule's transformations.
+// tells its argument's name, but has the value only after the rule's transformations. A string in a list counts at any
+// length, because notebooks and vector stores send a text as a list of its lines or chunks.
 func (p *parsed) longArguments(r *Request) map[string]bool {
 	long := make(map[string]bool)
-	for _, a := range p.post {
+	for i, a := range p.post {
 		name := strings.ToLower(a.name)
 		// The alternative parsings of the head and the names of files are in p.post, too.
 		fromElsewhere := len(a.value) <= len(r.Target) || strings.HasPrefix(name, "cookie.") ||
 			strings.HasPrefix(name, "file.")
+		isLong := len(a.value) >= longTextBytes && !fromElsewhere
+		inList := i >= p.numAlternatives && strings.HasSuffix(withWildcards(name), ".*")
 		soFar, seen := long[name]
-		long[name] = len(a.value) >= longTextBytes && !fromElsewhere && (soFar || !seen)
+		long[name] = (isLong || inList) && (soFar || !seen)
 	}
 	for _, a := range p.get {
 		delete(long, strings.ToLower(a.name))

@@ -162,6 +162,11 @@ func TestOnlyALongTextInTheBodyIsCalledSo(t *testing.T) {
 		"a long query":         {post("/a?q="+url.QueryEscape(prose+script), "text/plain", prose), 0, false},
 		"a long cookie":        {withCookie, 0, false},
 		"a long name of files": {post("/a", typeParts, formOf(`name="f"; filename="`+prose+script+`"`, "a")), 0, false},
+		"a line in a list":     {post("/a", typeJSON, `{"cells": [{"source": ["`+prose+`", "`+script+`"]}]}`), 0, true},
+		"a list as the body":   {post("/a", typeJSON, `["`+script+`", "`+prose+`"]`), 0, true},
+		"a short list":         {post("/a", typeJSON, `{"tags": ["`+script+`"]}`), 0, false},
+		"a name in a record":   {post("/a", typeJSON, `[{"text": "`+prose+`", "name": "`+script+`"}]`), 0, false},
+		"a list's namesake":    {post("/a?json.0="+url.QueryEscape(script), typeJSON, `["`+prose+`"]`), 0, false},
 		"work for the body":    {post("/a", "text/plain", prose+"a"), 1000, true},
 		"work for the query":   {post("/a?q="+url.QueryEscape(prose), typeJSON, "{}"), 1000, false},
 	} {

@@ -170,7 +170,8 @@ func adviceFor(limit string, longText bool) string {
 	if longText {
 		advice = append(advice, "If this route takes any text or source code, and its service only stores that or "+
 			"passes it to a model, give it waf: {expects: text}, beside the waf settings that it has now, such as "+
-			"mode: block. No rule sees its bodies then.")
+			"mode: block. No rule sees its bodies then, so if the route has other endpoints, "+
+			"give the setting to a copy of the route for this path.")
 	}
 	if limit == "work" {
 		advice = append(advice, "Rules that match in a large value can exceed this limit, so it may help to exclude "+

@@ -117,7 +117,9 @@ func TestExcludeNamesFreeTextOnlyForLongTexts(t *testing.T) {
 		fmt.Fprintf(&page, "<p onclick=\"show(%d)\">Order</p><script>if (!id) return; fetch(`${a}/%d?b=${c}`).then(r => {\n"+
 			"  document.getElementById('o').innerHTML = r.name; });</script><style>.a { margin: 1px; }</style>\n", i, i)
 	}
+	chunks := testkit.JSON(map[string][]string{"documents": {long[:600], long[600:]}})
 	for id, body := range map[string]testkit.Option{
+		"chunks": chunks,
 		"long":   testkit.JSON(map[string]string{"text": long}),
 		"short":  testkit.JSON(map[string]string{"name": script}),
 		"work":   testkit.JSON(map[string]string{"text": page.String()}),
@@ -139,6 +141,8 @@ func TestExcludeNamesFreeTextOnlyForLongTexts(t *testing.T) {
 	check("long", "--dry-run", 0, true, "the request passes")
 	check("short", "--dry-run", 0, false, "the request passes")
 	check("cut", "--dry-run", 0, true, "json.messages.*.content.*.text")
+	check("chunks", "--dry-run", 0, true, "the request passes\n\nIf this route") // the exclusions come first
+	client.Post("/text", chunks).Want(200)
 	check("work", "--dry-run", 0, true, "exclude their tag")
 	check("work", "--reason=HTML", 1, true, "exclude their tag")
 
@@ -146,6 +150,7 @@ func TestExcludeNamesFreeTextOnlyForLongTexts(t *testing.T) {
 	g.Stop()
 	g.Start()
 	check("long", "--dry-run", 0, true, "not tried")
+	check("chunks", "--dry-run", 0, true, "not tried")
 	check("short", "--dry-run", 0, false, "not tried")
 	check("cut", "--reason=HTML", 1, true, "lacks the whole name")
 	check("masked", "--reason=HTML", 1, false, "lacks the whole name")
