@@ -100,7 +100,7 @@ func TestExampleFilesLoseNoProtection(t *testing.T) {
 // exampleEnv has a fitting value for every variable of the manual that has no default.
 func exampleEnv(name string) (string, bool) {
 	switch {
-	case name == "ORIGINS" || name == "PROXIES":
+	case name == "ORIGINS" || name == "PROXIES" || name == "SERVICE_URL":
 		return "", false
 	case strings.HasSuffix(name, "_IP"):
 		return "10.0.0.7", true
@@ -117,6 +117,7 @@ func exampleEnv(name string) (string, bool) {
 
 // completeExample adds the sections that an example takes for granted. It returns "" for other YAML than a configuration.
 func completeExample(text string) string {
+	text = strings.Replace(text, "include: api.yaml\n", "\n", 1) // that file is an example of its own
 	has := func(key string) bool { return strings.Contains("\n"+text, "\n"+key+":") }
 	if has("apiVersion") || strings.HasPrefix(text, "# policies.yaml") ||
 		!slices.ContainsFunc(fieldsOf(reflect.TypeFor[Document]()), func(f field) bool { return has(f.key) }) {

@@ -1,38 +1,54 @@
-"""A service with its own log-in, which tells the gateway who the caller is."""
+"""A service that signs its own tokens, and tells the gateway who the caller is."""
 import os
 import time
+from dataclasses import dataclass
 
 import jwt
-from fastapi import Cookie, FastAPI, Form, Header, HTTPException, Response
+from fastapi import Depends, FastAPI, Header, HTTPException, Response
+from fastapi.security import OAuth2PasswordBearer, OAuth2PasswordRequestForm
+
+
+@dataclass
+class User:
+    id: str
+    organization: str
+    tier: str
+
 
 SECRET = os.environ["SESSION_SECRET"]
-USERS = {"ada": ("acme", "premium"), "bob": ("globex", "standard")}  # in place of your database
-app = FastAPI()
+USERS = {"ada": User("ada", "acme", "premium"), "bob": User("bob", "globex", "standard")}  # in place of your database
+app = FastAPI(openapi_url="/api/v1/openapi.json")
+bearer = OAuth2PasswordBearer("/api/v1/login/access-token")
 
 
-@app.post("/login")
-def login(response: Response, user: str = Form()):
-    if user not in USERS:  # check the password here
-        raise HTTPException(401)
-    token = jwt.encode({"sub": user, "exp": int(time.time()) + 3600}, SECRET, "HS256")
-    response.set_cookie("session", token, httponly=True)
-
-
-@app.get("/whoami")
-def whoami(response: Response, session: str = Cookie("")):
+def current_user(token: str = Depends(bearer)):
     try:
-        user = jwt.decode(session, SECRET, ["HS256"])["sub"]
-    except jwt.InvalidTokenError:
+        return USERS[jwt.decode(token, SECRET, ["HS256"])["sub"]]
+    except (jwt.InvalidTokenError, KeyError):
         raise HTTPException(401)
-    tenant, tier = USERS[user]
-    response.headers.update({"X-Tenant-ID": tenant, "X-Tenant-Tier": tier, "X-Auth-Subject": user})
 
 
-@app.get("/api/items")
+@app.post("/api/v1/login/access-token")
+def login(form: OAuth2PasswordRequestForm = Depends()):
+    if form.username not in USERS:  # check the password here
+        raise HTTPException(401)
+    token = jwt.encode({"sub": form.username, "exp": int(time.time()) + 3600}, SECRET, "HS256")
+    return {"access_token": token, "token_type": "bearer"}
+
+
+@app.get("/api/v1/users/me")
+def me(response: Response, user: User = Depends(current_user)):
+    response.headers["X-Tenant-ID"] = str(user.organization)
+    response.headers["X-Tenant-Tier"] = user.tier
+    response.headers["X-Auth-Subject"] = str(user.id)
+    return user
+
+
+@app.get("/api/v1/items", dependencies=[Depends(current_user)])
 def items(x_tenant_id: str = Header()):
     return {"tenant": x_tenant_id}
 
 
-@app.get("/health")
+@app.get("/api/v1/utils/health-check/")
 def health():
-    return "ok"
+    return True
