@@ -77,7 +77,8 @@ func (v *validator) algorithm(path, name string) {
 	case slices.Contains(signatureAlgorithms, name):
 	case strings.HasPrefix(upper, "HS"):
 		v.invalid(path, name, "is rejected: its key would let sluice, and whoever reads its configuration, issue tokens",
-			hint)
+			"set your identity provider to RS256; if your service signs its own tokens, use an authorizer, "+
+				`as in "Use your own login" in docs/guides/authorization.md`)
 	case upper == "NONE":
 		v.invalid(path, name, "is rejected: anybody could write a token without a signature", hint)
 	default:

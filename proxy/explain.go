@@ -66,6 +66,7 @@ func (req *request) trace() trace.Request {
 	if alias := req.match.Alias(); alias != "" {
 		j.Alias = req.snapshot.callers.PublicPath(alias)
 	}
+	j.MayNeedH2C = req.exchange.MayNeedH2C
 	j.HostInDoubt = req.mayHaveWrongHost()
 	return j
 }

@@ -65,7 +65,7 @@ func (req *request) explainUnreadBody(err error) *reject.Rejection {
 	case errors.Is(err, memory.ErrShort) && req.record.Attempts == 0: // only then may the client try again
 		return shortMemory
 	case errors.Is(err, body.ErrMaxBody) || req.body.ExceededMax():
-		return reject.BodyOver(req.route.maxBody)
+		return reject.OverMaxBody(req.route.maxBody)
 	case errors.Is(err, os.ErrDeadlineExceeded) || req.body.TimedOut(): // the server then ends the context, too
 		return reject.Because(reject.ClientTimeout, err)
 	case req.head.HTTP.Context().Err() != nil || errors.Is(err, io.ErrUnexpectedEOF):

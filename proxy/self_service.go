@@ -73,7 +73,7 @@ func (req *request) serveCustomer(path string) *reject.Rejection {
 		return reject.UnreadBody(err)
 	}
 	if result != body.Complete {
-		return reject.BodyOver(maxSelfServiceBody)
+		return reject.BodyOver("the fixed limit of self-service", maxSelfServiceBody)
 	}
 	r, err := req.selfServiceRequest(path)
 	if err != nil {

@@ -1,5 +1,7 @@
 package telemetry
 
+import "strings"
+
 // Keys of the operational log's attributes. A name means the same thing in
 // every package, and the same as the field of that name in the access log.
 const (
@@ -74,3 +76,20 @@ const (
 
 // BurstRefused is the field error of a request that the burst of a limit refused, and not its quota.
 const BurstRefused = "faster than the burst allows"
+
+// Undocumented is the field error of a request whose path or method validation has rejected.
+const Undocumented = "the service's OpenAPI document lacks this path or method"
+
+// SharedSecret ends the field error of a request whose token is signed with HS256 or the like.
+const SharedSecret = "which needs a shared secret"
+
+// MaxBodySetting is the name of a route's max_body for [BodyOver].
+const MaxBodySetting = "max_body"
+
+// BodyOver returns the field error of a request whose body is larger than the size that a setting allows.
+func BodyOver(setting, size string) string {
+	return "the body exceeds " + setting + ", which is " + size
+}
+
+// IsBodyOver reports whether the field error is from [BodyOver] for this setting.
+func IsBodyOver(cause, setting string) bool { return strings.HasPrefix(cause, BodyOver(setting, "")) }

@@ -109,7 +109,8 @@ func (x *Explainer) fromLogs(ctx context.Context, id string) (e *trace.Explanati
 		if json.Unmarshal(page.Items[0], &line) != nil || line.Node == "" {
 			line.Node = x.d.Config.Node.Name
 		}
-		e = &trace.Explanation{Node: line.Node, Source: "log", Request: page.Items[0]}
+		e = trace.ExplainLine(page.Items[0])
+		e.Node = line.Node
 	}
 	return e, page.Missing, nil
 }

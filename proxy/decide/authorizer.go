@@ -139,7 +139,7 @@ func (d *Decision) bodyFor(a *Authorizer) ([]byte, *reject.Rejection) {
 		return nil, reject.UnreadBody(err)
 	}
 	if result != body.Complete || len(d.Body.Bytes()) > limit {
-		return nil, reject.BodyOver(int64(limit))
+		return nil, reject.BodyOver("the authorizer's body", int64(limit))
 	}
 	if !a.IsOPA() {
 		return d.Body.Bytes(), nil

@@ -19,7 +19,7 @@ var rejections = [...]reject.Rejection{
 func (r *Rejection) Response() *reject.Rejection {
 	rej := rejections[r.Reason]
 	if r.Reason == TooLarge {
-		rej = *reject.BodyOver(int64(r.Limit))
+		rej = *reject.BodyOver("the route's waf.body or waf.limits.body", int64(r.Limit))
 	}
 	rej.NotRPC = r.NotRPC
 	return &rej

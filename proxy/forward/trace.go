@@ -2,6 +2,7 @@ package forward
 
 import (
 	"errors"
+	"net/http"
 	"time"
 
 	"sluice/proxy/upstream"
@@ -32,6 +33,7 @@ func (x *Exchange) setTrace(t *Trace) telemetry.SpanID {
 
 // recordTry remembers a try at an upstream. sent counts from the start of the request.
 func (x *Exchange) recordTry(url string, span telemetry.SpanID, sent, took time.Duration, err error) {
+	x.MayNeedH2C = x.mayRejectHTTP1(err) && x.last.NeedsH2C(x.out)
 	if len(x.tries) == maxTracedTries {
 		return // the number of attempts shows that there were more
 	}
@@ -46,6 +48,16 @@ func (x *Exchange) recordTry(url string, span telemetry.SpanID, sent, took time.
 	} else {
 		t.Status = x.In.Status
 	}
+}
+
+// mayRejectHTTP1 reports whether a try has ended as HTTP/1.1 does at a server for HTTP/2. Most of them send a frame or
+// close the connection. Kestrel responds with 400, and a handler of grpc-go with 400 or 505.
+func (x *Exchange) mayRejectHTTP1(err error) bool {
+	if err == nil {
+		return x.In.Status == http.StatusBadRequest || x.In.Status == http.StatusHTTPVersionNotSupported
+	}
+	failed, ok := errors.AsType[*upstream.Error](err)
+	return ok && (failed.Kind == upstream.Reset || failed.Kind == upstream.Malformed)
 }
 
 // Tries returns the tries for a request trace. They are valid until Reset.

@@ -107,7 +107,7 @@ func (x *Exchange) readMessage() *reject.Rejection {
 			return reject.UnreadBody(err)
 		}
 		if result != body.Complete || len(x.Body.Bytes()) > x.guard.maxBody {
-			return reject.BodyOver(int64(x.guard.maxBody))
+			return reject.OverMaxBody(int64(x.guard.maxBody))
 		}
 	}
 	f := m.read(x.Body.Bytes(), x.guard.extensions)

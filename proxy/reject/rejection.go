@@ -1,11 +1,13 @@
 package reject
 
 import (
+	"errors"
 	"strconv"
 	"time"
 
 	"sluice/conf"
 	"sluice/internal/problem"
+	"sluice/telemetry"
 )
 
 // Rejection is the gateway's own error response. All but Cause is public.
@@ -49,9 +51,17 @@ func Overload(cause error) *Rejection {
 	return &Rejection{Code: Overloaded, Retry: time.Second, Cause: cause}
 }
 
-// BodyOver rejects a body of more than limit bytes.
-func BodyOver(limit int64) *Rejection {
-	return &Rejection{Code: BodyTooLarge, Detail: "The request body is larger than " + LimitText(limit) + "."}
+// BodyOver rejects a body of more than limit bytes. Only operators learn which setting has that limit.
+func BodyOver(setting string, limit int64) *Rejection {
+	return &Rejection{
+		Code: BodyTooLarge, Detail: "The request body is larger than " + LimitText(limit) + ".",
+		Cause: errors.New(telemetry.BodyOver(setting, conf.Size(limit).String())),
+	}
+}
+
+// OverMaxBody is [BodyOver] for a route's max_body.
+func OverMaxBody(limit int64) *Rejection {
+	return BodyOver(telemetry.MaxBodySetting, limit)
 }
 
 // LimitText names a limit of the body for the client.

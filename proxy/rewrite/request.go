@@ -122,7 +122,7 @@ func RejectionOf(err *transform.Error) *reject.Rejection {
 	case transform.Ambiguous:
 		return reject.Ambiguous
 	case transform.TooLarge:
-		return reject.BodyOver(int64(err.Limit))
+		return reject.BodyOver("request.body.max", int64(err.Limit))
 	case transform.UnknownCoding:
 		rej.Code = reject.MediaType
 	case transform.BadResponse:

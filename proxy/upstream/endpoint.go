@@ -189,6 +189,15 @@ func (e *Endpoint) speaksHTTP2() bool {
 	return e.id.protocol == "h2c" || (e.secure && e.alpn.Load() == alpnHTTP2)
 }
 
+// NeedsH2C reports whether a request is a call of gRPC, and would be sent with HTTP/1.1 for lack of both TLS and h2c.
+// gRPC-Web works with HTTP/1.1.
+func (e *Endpoint) NeedsH2C(out *Request) bool {
+	if e.secure || e.speaksHTTP2() || !out.isCall() {
+		return false
+	}
+	return !strings.HasPrefix(out.Header.Get("Content-Type"), "application/grpc-web")
+}
+
 // needsHTTP1 reports whether a request needs what only HTTP/1.1 has: an upgrade, or a connection of its own to log
 // in. gRPC and services of h2c have no such log-ins, and verify each request.
 func (e *Endpoint) needsHTTP1(out *Request) bool {

@@ -129,7 +129,7 @@ func (c *Check) readBody(media string, reads bool) (content []byte, unread bool,
 	case !limitsForm:
 		return content, unread, nil
 	case unread:
-		return nil, true, reject.BodyOver(int64(limit))
+		return nil, true, reject.BodyOver("waf.limits.body", int64(limit))
 	}
 	return content, false, a.checkBody(content)
 }
@@ -173,14 +173,16 @@ func (c *Check) mayBeUndocumented() bool {
 	return !c.Document.strict || head.HTTP.Method == http.MethodOptions || isWebSocket
 }
 
+var errUndocumented = errors.New(telemetry.Undocumented)
+
 // undocumented handles a path or method that the document does not mention.
 func (c *Check) undocumented(found *openapi.Found) *reject.Rejection {
 	if c.mayBeUndocumented() {
 		return nil
 	}
-	kind, rej := "path", reject.New(reject.NoOperation)
+	kind, rej := "path", reject.Because(reject.NoOperation, errUndocumented)
 	if found.Allow != "" {
-		kind, rej = "method", reject.New(reject.MethodNotAllowed)
+		kind, rej = "method", reject.Because(reject.MethodNotAllowed, errUndocumented)
 	}
 	fault := openapi.Fault{In: kind, Type: "undocumented", Detail: "is not in the service's document"}
 	c.recordInvalid([]openapi.Fault{fault}, c.Document.rejects)

@@ -36,7 +36,7 @@ func (c *codec) request(r *telemetry.Record, j *Request) {
 	numbers(c, &r.Duration, &r.Wait, &r.Overhead, &j.Queued, &d.Took)
 	numbers(c, &r.BytesIn, &r.BytesOut, &r.LimitSize, &r.Remaining, &r.Cost)
 	numbers(c, &r.Decimals, (*uint8)(&r.ProxyMismatch.Kind))
-	c.flags(&r.Estimated, &d.Cached, &d.RuleHolds, &j.HostInDoubt)
+	c.flags(&r.Estimated, &d.Cached, &d.RuleHolds, &j.HostInDoubt, &j.MayNeedH2C)
 	for i := range length(c, &j.Charges) {
 		charge := &j.Charges[i]
 		c.texts(uncut, &charge.Name, &charge.Zone, &charge.Unit, &charge.Reserve)

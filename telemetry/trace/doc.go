@@ -100,5 +100,6 @@ type Request struct {
 	Client        string          // the OAuth client of a machine token without a tenant; does not change
 	Alias         string          // the path as which it was also judged, because the service may have a root
 	HostInDoubt   bool            // an MCP server may have rejected the request for its Host
+	MayNeedH2C    bool            // a gRPC call has failed as it does at a server that speaks only HTTP/2
 	Marks         []time.Duration // end of each completed stage, since the request began; empty: not measured
 }

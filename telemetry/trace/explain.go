@@ -116,14 +116,18 @@ func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation
 		note("the official MCP servers send this status unless the Host header is localhost with a port; "+
 			"if that is the cause, add host: localhost:8000 to the service %s", r.Service)
 	}
+	if j.MayNeedH2C {
+		x.Notes = append(x.Notes, h2cCure(r.Service))
+	}
 	if r.LimitKey != "" {
 		note("the limit key is that of the API key %s, which made the request's key", r.LimitKey)
 	}
-	anonymous := func(c Charge) bool { return c.Name == "anonymous" }
+	anonymous := func(c Charge) bool { return c.Name == anonymousLimit }
 	if r.Auth == telemetry.AuthJWT && r.Tenant == "" && slices.ContainsFunc(j.Charges, anonymous) {
 		note("the token names no tenant where tenant_claim of its issuer looks for one, " +
 			"so the limit of anonymous callers applies")
 	}
+	x.Notes = append(x.Notes, rejectionOf(r).cures()...)
 	for _, c := range j.Charges {
 		if c.Reserve != "" && c.Wait == 0 {
 			limit := strings.TrimSuffix(c.Name, "-"+c.Reserve)

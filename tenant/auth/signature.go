@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"sluice/telemetry"
 )
 
 // signedToken is a token whose signature has not been checked yet.
@@ -44,8 +46,11 @@ func decodeToken(text string) (*signedToken, *Error) {
 	}
 	algorithm, _ := t.header.alg.(string)
 	if !slices.Contains(acceptable, algorithm) { // never none, never HS*: RFC 8725 §3.1
-		return nil, invalidToken(ReasonAlgorithm, "The token's signature algorithm is not accepted",
-			fmt.Errorf("alg is %s", shown(t.header.alg)))
+		cause := fmt.Errorf("alg is %s", shown(t.header.alg))
+		if slices.Contains([]string{"HS256", "HS384", "HS512"}, algorithm) {
+			cause = fmt.Errorf("%w, %s", cause, telemetry.SharedSecret)
+		}
+		return nil, invalidToken(ReasonAlgorithm, "The token's signature algorithm is not accepted", cause)
 	}
 	t.method = jwt.GetSigningMethod(algorithm)
 	return t, nil
