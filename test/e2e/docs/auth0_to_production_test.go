@@ -1,15 +1,17 @@
 package docs
 
 import (
+	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
-	"github.com/google/go-cmp/cmp"
-	"go.yaml.in/yaml/v3"
-
+	"sluice/internal/issuer"
 	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/test/internal/expect"
@@ -17,133 +19,163 @@ import (
 	"sluice/test/internal/tutorial"
 )
 
-// apiSettings are the sections of a file that the Auth0 guide and the production example must agree on.
-type apiSettings struct {
-	Auth  struct{ Issuers []map[string]string }
-	Tiers map[string]struct {
-		Requests int
-		Per      string
-	}
-	Services map[string]struct{ Health struct{ Path string } }
-	Shared   map[string]any `yaml:"x-route"`
-	Routes   []map[string]any
-	WAF      struct{ Mode string }
-	Logs     struct{ Access struct{ File string } }
+// deployment is where the two guides lead: the production example with the api.yaml of sluice init, in front of two
+// instances of the Auth0 guide's service.
+type deployment struct {
+	*production.Example
+	t         *testing.T
+	instances []*testkit.Service
 }
 
-// TestTheProductionGuideKeepsAllProtections compares the file that the guide leads to with its two sources: the page
-// "FastAPI and Auth0 Organizations" and the production example.
-func TestTheProductionGuideKeepsAllProtections(t *testing.T) {
-	t.Parallel()
-	earlier := auth0GuideSettings(t)
-	example := parseAPISettings(t, repositoryFile(t, "examples/production/api.yaml"))
-	guide := productionStepsBeforeInstall(t)
-	got := parseAPISettings(t, exampleEditedByGuide(t, guide))
-	rest := parseAPISettings(t, repositoryFile(t, "examples/production/sluice.yaml"))
-	got.WAF, got.Logs = rest.WAF, rest.Logs
-
-	delete(example.Shared, "service_for") // it goes with the service dedicated
-	for _, route := range earlier.Routes {
-		for key, value := range example.Shared {
-			if route[key] == nil {
-				route[key] = value
-			}
-		}
-	}
-	if diff := cmp.Diff(earlier.Routes, got.Routes); diff != "" {
-		t.Errorf("want the Auth0 guide's routes with the example's shared settings (-want +got):\n%s", diff)
-	}
-
-	earlier.Auth.Issuers[0]["issuer"] = "${ISSUER}"
-	earlier.Auth.Issuers[0]["audience"] = "${AUDIENCE}"
-	if diff := cmp.Diff(earlier.Auth, got.Auth); diff != "" {
-		t.Errorf("want the Auth0 guide's issuer (-want +got):\n%s", diff)
-	}
-	for name, want := range earlier.Tiers {
-		if got.Tiers[name] != want {
-			t.Errorf("the tier %s is %v, want %v", name, got.Tiers[name], want)
-		}
-	}
-	if got.WAF != earlier.WAF {
-		t.Errorf("waf.mode is %q, want %q", got.WAF.Mode, earlier.WAF.Mode)
-	}
-	if got.Logs.Access.File == "" {
-		t.Error("the access log has no file")
-	}
-	expect.Parts(t, fencedText(guide, "python"), `@app.get("`+got.Services["items"].Health.Path+`")`)
-}
-
-// TestTheProductionGuideContinuesFromAuth0 follows the guide up to the installation. It starts no server.
+// TestTheProductionGuideContinuesFromAuth0 follows both guides from an empty folder to three nodes. Production has
+// another issuer than development.
 func TestTheProductionGuideContinuesFromAuth0(t *testing.T) {
 	t.Parallel()
-	guide := productionStepsBeforeInstall(t)
-	commands := fencedText(guide, "console")
-	expect.Parts(t, commands, "./prepare", "sluice check --production", ": ready for production")
+	first := repositoryFile(t, auth0Guide)
+	second, installation, _ := strings.Cut(repositoryFile(t, "docs/guides/production.md"), "\n## Install\n")
 
-	issuer := auth0GuideSettings(t).Auth.Issuers[0]
-	environment := strings.ReplaceAll(repositoryFile(t, "examples/production/environment"), "10.0.0.", "127.0.0.")
-	environment += "ISSUER=" + strings.ReplaceAll(issuer["issuer"], "YOUR-", "") + "\nAUDIENCE=" + issuer["audience"] + "\n"
-	dir := testkit.Example(t, "production", production.Files...)
-	for name, text := range map[string]string{"environment": environment, "api.yaml": exampleEditedByGuide(t, guide)} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
+	home := t.TempDir()
+	d := &deployment{Example: production.New(t, filepath.Join(home, "production")), t: t}
+	d.startService(fencedText(first, "python"))
+	environment := filepath.Join(t.TempDir(), "environment")
+	d.Write(environment, d.Environment(repositoryFile(t, "examples/production/environment")))
+
+	placeholders := auth0Placeholders(t, first)
+	placeholders["YOUR-CHECKOUT"] = testkit.Root(t)
+	placeholders["EMPTY-FOLDER"] = home
+	placeholders["EDITED-ENVIRONMENT"] = environment
+	page := console("$ cd 'EMPTY-FOLDER'") + first + console("$ kill $(jobs -p); wait") + withStepsOfProse(t, second)
+	tutorial.Run(t, page, placeholders, everyCommand)
+
+	d.checkInstalledFiles(installation)
+	d.Install()
+	testkit.Await(t, "sluice status lists three nodes", func() bool {
+		out, _ := d.Cmd(d.Nodes[0], "status").CombinedOutput() // it fails while it knows of a problem
+		return len(regexp.MustCompile(`(?m)^\W*gw-\d.*\bready\b`).FindAll(out, -1)) == 3
+	})
+
+	client := d.Balanced(productionClient)
+	client.Get("/items", testkit.Bearer(placeholders["YOUR-ACCESS-TOKEN"])).Want(http.StatusUnauthorized)
+	d.checkAdminPath(client)
+	client.Get("/items?q=%27+OR+1%3D1--", d.As("org_attacker")).Want(http.StatusForbidden)
+	d.sendAnonymousRequests()
+	d.spendQuota(client)
+	d.checkServiceLog()
+}
+
+func console(lines ...string) string { return "\n```console\n" + strings.Join(lines, "\n") + "\n```\n" }
+
+// withStepsOfProse adds commands to the production guide for the steps that it gives in words.
+func withStepsOfProse(t *testing.T, guide string) string {
+	t.Helper()
+	for words, commands := range map[string]string{
+		"In `api.yaml`, uncomment `burst`, `capacity` and `validate`": console(
+			`$ sed -i -E 's/# (burst|capacity|validate):/\1:/' api.yaml`,
+			`$ grep -cE '^ *(burst|capacity|validate):' api.yaml`, "3"),
+		"In the file `environment`, write your addresses": console("$ cp 'EDITED-ENVIRONMENT' environment"),
+		"Add your API's certificate chain and key": console(
+			"$ openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -subj /CN=" + production.Host +
+				" -addext subjectAltName=DNS:" + production.Host + " -out api.pem -keyout api-key.pem"),
+	} {
+		expect.Parts(t, guide, words)
+		guide = strings.Replace(guide, words, commands+words, 1)
+	}
+	// Advice and some warnings do not change the exit code.
+	return guide + console(
+		"$ set -a; . machines/gw-1/environment",
+		"$ sluice check --production machines/gw-1/sluice.yaml 2>&1 | "+
+			`awk '/warning|Optional/ { print; n++ } END { print n+0, "found" }'`,
+		"0 found")
+}
+
+func (d *deployment) startService(mainPy string) {
+	dir := d.t.TempDir()
+	d.Write(filepath.Join(dir, "main.py"), mainPy)
+	for range 2 {
+		d.instances = append(d.instances, testkit.StartASGI(d.t, dir, "main:app", "--access-log"))
+	}
+	d.Values["SERVICE_URL"] = d.instances[0].URL + "," + d.instances[1].URL
+	d.Values["DEDICATED_URL"] = "unused"
+}
+
+// checkInstalledFiles checks that the guide's commands, which need a machine of their own, leave out no file of a node.
+func (d *deployment) checkInstalledFiles(installation string) {
+	machines := filepath.Join(d.Dir, "machines")
+	var installed []string
+	for word := range strings.FieldsSeq(fencedText(installation, "sh")) {
+		installed = append(installed, must.Get(filepath.Glob(filepath.Join(machines, word)))...)
+	}
+	for _, file := range must.Get(filepath.Glob(filepath.Join(machines, "gw-1/*"))) {
+		if !slices.Contains(installed, file) {
+			d.t.Errorf("the guide does not install %s", file)
 		}
 	}
-
-	const before = `$ cd 'EXAMPLE-DIR'
-$ openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -subj /CN=api.acme.example \
-    -addext subjectAltName=DNS:api.acme.example -out api.pem -keyout api-key.pem
-`
-	// Advice and some warnings do not change the exit code.
-	const after = `$ set -a; . machines/gw-1/environment
-$ sluice check --production machines/gw-1/sluice.yaml 2>&1 | \
-    awk '/warning|Optional|is missing/ { print; n++ } END { print n+0, "found" }'
-0 found
-`
-	everyCommand := func(string) bool { return true }
-	tutorial.Run(t, "```console\n"+before+commands+after+"```\n", map[string]string{"EXAMPLE-DIR": dir}, everyCommand)
 }
 
-func productionStepsBeforeInstall(t *testing.T) string {
-	t.Helper()
-	steps, _, ok := strings.Cut(repositoryFile(t, "docs/guides/production.md"), "\n## Install\n")
-	if !ok {
-		t.Fatal("the production guide has no section Install")
+func (d *deployment) checkAdminPath(client *testkit.Client) {
+	admin := func(tenant string) testkit.Option {
+		permissions := map[string]any{"permissions": []string{"platform:admin"}}
+		return testkit.Bearer(d.Token(issuer.Claims{Tenant: tenant, Subject: "auth0|admin", Extra: permissions}))
 	}
-	return steps
+	client.Get("/admin/report", admin(production.AdminOrg)).Want(http.StatusOK)
+	client.Get("/admin/report", d.As(production.AdminOrg)).Want(http.StatusForbidden)
+	client.Get("/admin/report", admin("org_customer")).Want(http.StatusForbidden)
 }
 
-// exampleEditedByGuide returns the example's sluice.yaml after the guide's numbered steps.
-func exampleEditedByGuide(t *testing.T, guide string) string {
-	t.Helper()
-	expect.Parts(t, guide, "Remove the service `dedicated`", "Remove `unqueued` too",
-		"Replace the sections `x-route`, `routes` and `tests`")
-	removed := regexp.MustCompile(`(?m)^  (dedicated|unqueued):.*\n(    .*\n)*`)
-	replaced := regexp.MustCompile(`(?m)^(x-route|routes|tests):.*\n( .*\n)*`)
-	file := removed.ReplaceAllString(repositoryFile(t, "examples/production/api.yaml"), "")
-	return replaced.ReplaceAllString(file, "") + fencedText(guide, "yaml")
+// anonymousPaths are the service's handlers, FastAPI's own, and spellings that begin like the open path.
+var anonymousPaths = []string{
+	"/items", "/admin/report", "/docs", "/redoc", "/openapi.json", "/", "/items/", "//items", "/your/webhook",
+	"/health", "/health/x", "/health/../items", "/health%2F..%2Fitems", "/health/%2e%2e/admin/report",
 }
 
-// auth0GuideSettings fails if the page has a setting that apiSettings lacks, since no test would notice its loss.
-func auth0GuideSettings(t *testing.T) apiSettings {
-	t.Helper()
-	page := repositoryFile(t, "docs/guides/fastapi-auth0.md")
-	decoder := yaml.NewDecoder(strings.NewReader(fencedText(page, "yaml")))
-	decoder.KnownFields(true)
-	var settings apiSettings
-	if err := decoder.Decode(&settings); err != nil {
-		t.Fatalf("read the settings of the Auth0 guide: %v", err)
+// sendAnonymousRequests uses an address for each path, so that a ban for one path cannot hide that another is open.
+func (d *deployment) sendAnonymousRequests() {
+	for i, path := range anonymousPaths {
+		client := d.Balanced(fmt.Sprint("127.0.2.", i+1))
+		for _, method := range []string{"GET", "HEAD", "POST", "OPTIONS"} {
+			client.Do(method, path+"?anonymous",
+				testkit.Header("X-Tenant-ID", production.AdminOrg), testkit.Header("X-Auth-Subject", "forged"))
+		}
 	}
-	return settings
 }
 
-func parseAPISettings(t *testing.T, file string) apiSettings {
-	t.Helper()
-	var settings apiSettings
-	if err := yaml.Unmarshal([]byte(file), &settings); err != nil {
-		t.Fatalf("%v in\n%s", err, file)
+// spendQuota sends a tenant's requests through all nodes until 20 have been rejected for its quota. With the burst
+// limit, that takes at least 18 s.
+func (d *deployment) spendQuota(client *testkit.Client) {
+	tenant := d.As("org_counted")
+	served, rejected := 0, 0
+	for rejected < 20 && served <= 1000 {
+		response := client.Get("/items?counted", tenant)
+		switch {
+		case response.Status == http.StatusOK:
+			served++
+		case response.Status != http.StatusTooManyRequests:
+			d.t.Fatalf("after %d requests: %d %s", served, response.Status, response.Body)
+		case strings.Contains(string(response.Body), `"limit":1000,`):
+			rejected++
+		default:
+			time.Sleep(200 * time.Millisecond) // as a client does that has hit the burst limit
+		}
 	}
-	return settings
+	if served != 1000 {
+		d.t.Errorf("the tenant has got %d requests, want 1000", served)
+	}
+	client.Get("/items", d.As("org_other")).Want(http.StatusOK)
+}
+
+// checkServiceLog judges by what uvicorn has logged.
+func (d *deployment) checkServiceLog() {
+	logs := func() string { return d.instances[0].Process.Output() + d.instances[1].Process.Output() }
+	counted := func() int { return strings.Count(logs(), "/items?counted") }
+	testkit.Await(d.t, "the service has logged the tenant's requests", func() bool { return counted() >= 1000 })
+	if counted() != 1000 {
+		d.t.Errorf("the service has got %d requests of the tenant, want 1000", counted())
+	}
+	got := regexp.MustCompile(`\w+ \S*\?anonymous`).FindAllString(logs(), -1)
+	slices.Sort(got)
+	if want := []string{"GET /health?anonymous", "HEAD /health?anonymous"}; !slices.Equal(got, want) {
+		d.t.Errorf("the service has got the anonymous requests %q, want %q", got, want)
+	}
 }
 
 // fencedText joins the page's blocks of one language.

@@ -15,7 +15,7 @@ async function issue(action, organization, own) {
 }
 
 function user(name, organization, own) {
-  return issue(exports.onExecutePostLogin, organization, { sub: `auth0|${name}`, ...own });
+  return issue(exports.onExecutePostLogin, organization, { sub: `auth0|${name}`, azp: "frontend", ...own });
 }
 
 function machine(client, organization) {
