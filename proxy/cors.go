@@ -110,7 +110,7 @@ func (req *request) servePreflight() *reject.Rejection {
 	case 1:
 		req.record.Route = req.snapshot.routes[candidates[0]].name
 	}
-	cors.AnswerPreflight(rules, req.response.Header(), req.head.HTTP.Header)
+	req.record.Error = cors.AnswerPreflight(rules, req.response.Header(), req.head.HTTP.Header)
 	req.sendHead(http.StatusNoContent, "cors")
 	return responded
 }
@@ -177,5 +177,14 @@ func (req *request) setCORS(h http.Header) {
 	answered := status != 0 && status < http.StatusInternalServerError
 	if origin := req.head.Field("Origin"); answered && len(origin) == 1 {
 		req.service().learnedCORS.Learn(origin[0], h, req.head.Preflight)
+	}
+}
+
+// noteServicePreflight records why a browser will stop after the service's response to its preflight, which has the
+// final header h.
+func (req *request) noteServicePreflight(h http.Header) {
+	status := req.exchange.In.Status
+	if req.head.Preflight && status != 0 && status < http.StatusInternalServerError && req.record.Error == "" {
+		req.record.Error = cors.Objection(status, h, req.head.HTTP.Header)
 	}
 }

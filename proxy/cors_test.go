@@ -252,3 +252,60 @@ routes:
 		}
 	}
 }
+
+func TestTheLogSaysWhyABrowserStopsAfterItsPreflight(t *testing.T) {
+	// The service allows one origin. Like Starlette, it responds with 400 to a method that it does not allow.
+	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Origin") == "https://app.example" {
+			w.Header().Set("Access-Control-Allow-Origin", "https://app.example")
+			w.Header().Set("Access-Control-Allow-Headers", "Authorization, X-Page")
+		}
+		if r.Header.Get("Access-Control-Request-Method") == "PATCH" {
+			w.WriteHeader(http.StatusBadRequest)
+		}
+	}), `
+routes:
+  - {path: /own/*, service: app, cors: {origins: [https://app.example], methods: [PUT], headers: [X-Page]}}
+  - {path: /two/*, service: app, cors: {origins: [https://app.example], methods: [PUT, DELETE]}}
+  - {path: /two/*, tenants: [acme], service: app, cors: {origins: [https://app.example], methods: [PUT]}}
+  - {path: /service/*, service: app}
+`)
+	const app, other = "https://app.example", "https://console.example"
+	long := "https://" + strings.Repeat("a.", 2000)
+	cases := []struct{ path, origin, method, fields, want string }{
+		{"/own/x", app, "PUT", "x-page", ""},
+		{"/own/x", app, "POST", "", ""},
+		{"/own/x", other, "PUT", "", other + " is not allowed"},
+		{"/own/x", "null", "GET", "", "null is not allowed"},
+		{"/own/x", "x is\u202e", "GET", "", `x\x20is\u202e is not allowed`},
+		{"/own/x", long, "GET", "", long[:97] + "… is not allowed"},
+		{"/own/x", app, "DELETE", "", app + " may not use the method DELETE"},
+		{"/own/x", app, "GET", "x-page,x-new", app + " may not send the header x-new"},
+		{"/two/x", app, "PUT", "x-new", ""},
+		{"/two/x", app, "DELETE", "", app + " may not use the method DELETE"},
+		{"/two/x", other, "PUT", "", other + " is not allowed"},
+		{"/service/x", app, "GET", "authorization,x-page", ""},
+		{"/service/x", other, "GET", "", other + " is not allowed"},
+		{"/service/x", app, "PATCH", "", app + " got the status 400"},
+		{"/service/x", app, "GET", "x-new", app + " may not send the header x-new"},
+	}
+	for _, c := range cases {
+		headers := []string{"Origin: " + c.origin, "Access-Control-Request-Method: " + c.method}
+		if c.fields != "" {
+			headers = append(headers, "Access-Control-Request-Headers: "+c.fields)
+		}
+		g.do("OPTIONS", c.path, nil, headers...)
+	}
+	lines := g.lines()
+	if len(lines) != len(cases) {
+		t.Fatalf("got %d lines, want %d", len(lines), len(cases))
+	}
+	for i, c := range cases {
+		if c.want != "" {
+			c.want = "CORS preflight rejected: the origin " + c.want
+		}
+		if got, _ := lines[i]["error"].(string); got != c.want {
+			t.Errorf("%s %s from %.40s with %q: got the error %q, want %q", c.method, c.path, c.origin, c.fields, got, c.want)
+		}
+	}
+}

@@ -84,6 +84,7 @@ func (req *request) setResponseHeaders() {
 	}
 	req.setCORS(h)
 	req.setConfiguredHeaders(h)
+	req.noteServicePreflight(h)
 	req.choice.SetCookie(h, req.head.Origin.Scheme)
 	req.exchange.SetStickyCookie(h)
 	if req.decision != nil {

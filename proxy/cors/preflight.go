@@ -1,6 +1,7 @@
 package cors
 
 import (
+	"cmp"
 	"math"
 	"net/http"
 	"slices"
@@ -42,14 +43,25 @@ func RemoveContent(h http.Header, status int) {
 }
 
 // AnswerPreflight sets in h the response to a preflight with the header asked. With several policies, each must allow
-// the request. A nil policy allows nothing.
-func AnswerPreflight(policies []*Policy, h, asked http.Header) {
+// the request. A nil policy allows nothing. It returns the [Objection] of the first policy that has one.
+func AnswerPreflight(policies []*Policy, h, asked http.Header) (objection string) {
 	h["Vary"] = varyPreflight
 	if len(policies) == 1 {
 		policies[0].answerPreflight(h, asked)
-	} else if common := intersect(policies, asked); common != nil {
-		common.answerPreflight(h, asked)
+		return Objection(http.StatusNoContent, h, asked)
 	}
+	if common := intersect(policies, asked); common != nil {
+		common.answerPreflight(h, asked)
+		return ""
+	}
+	for _, p := range policies {
+		alone := http.Header{}
+		if p != nil {
+			p.answerPreflight(alone, asked)
+		}
+		objection = cmp.Or(objection, Objection(http.StatusNoContent, alone, asked))
+	}
+	return objection
 }
 
 // answerPreflight sets the headers of the response to a preflight. An origin that is not allowed gets none, which
@@ -98,9 +110,8 @@ var varyPreflight = []string{"Origin", "Access-Control-Request-Method", "Access-
 // standard, §4.8).
 func (p *Policy) allowsRequest(asked http.Header) bool {
 	method := asked["Access-Control-Request-Method"][0]
-	simple := method == http.MethodGet || method == http.MethodHead || method == http.MethodPost
 	listed := p.methods == "*" || slices.Contains(strings.Split(p.methods, ", "), method)
-	allowsMethod := simple || listed
+	allowsMethod := isSafelisted(method) || listed
 	if !allowsMethod || !p.Allows(asked["Origin"][0]) {
 		return false
 	}
