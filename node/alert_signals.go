@@ -2,6 +2,7 @@ package node
 
 import (
 	"maps"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -29,11 +30,15 @@ func (a *alerts) localSignals(now time.Time, add func(kind string, value float64
 	for _, name := range a.members(cluster.Dead) {
 		add(alert.NodeLost, 1, map[string]string{"node": name})
 	}
-	app.certs.Collect(func(_ string, notAfter float64, labels ...string) {
-		if !app.certs.ACME.Renews(labels[0]) { // some CAs issue certificates for a day
-			add(alert.Certificate, notAfter-float64(now.Unix()), map[string]string{"name": labels[0]})
+	for _, e := range app.certs.Expiries() {
+		labels := map[string]string{"name": e.Name}
+		if e.Intermediate != "" {
+			labels["intermediate"] = e.Intermediate
+		} else if app.certs.ACME.Renews(e.Name) { // some CAs issue certificates for a day
+			continue
 		}
-	})
+		add(alert.Certificate, float64(e.NotAfter.Unix()-now.Unix()), labels)
+	}
 	for _, name := range app.certs.GivenExpired(now) {
 		add(alert.CertificateExpired, 1, map[string]string{"name": name})
 	}
@@ -47,7 +52,8 @@ func (a *alerts) localSignals(now time.Time, add func(kind string, value float64
 	app.billingSignals(add)
 	add(alert.ConfigRefused, number(app.reloader.Refused()), nil)
 	for _, r := range app.health.Degraded() {
-		if !hasOwnAlert[r.Name] {
+		wouldLetStrangersPage := r.Name == handshakesComponent && pagesWhenDegraded(a.Rules())
+		if !hasOwnAlert[r.Name] && !wouldLetStrangersPage {
 			add(alert.Degraded, 1, map[string]string{"what": r.Name})
 		}
 	}
@@ -100,6 +106,11 @@ func unambiguous(t bans.Target) string {
 var hasOwnAlert = map[string]bool{
 	"configuration": true, "logs": true, "nodes": true, "certificates": true, "memory": true, "store": true,
 	"redis": true, "limits": true, "limits shares": true,
+}
+
+// pagesWhenDegraded reports whether an operator has made a rule of the kind degraded page.
+func pagesWhenDegraded(rules []alert.Rule) bool {
+	return slices.ContainsFunc(rules, func(r alert.Rule) bool { return r.Kind == alert.Degraded && r.Severity == "page" })
 }
 
 // outlierSignals adds details that help to find the cause of an alert.

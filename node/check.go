@@ -120,11 +120,15 @@ func checkCertificates(doc *conf.Document, path string, t *conf.TLS, certs *tlsf
 	}
 	store := certs.Certificates(*t)
 	for _, e := range store.NotAfter() {
-		if e.NotAfter.Before(time.Now().Add(expirySoon)) {
-			warnings = append(warnings, warning(doc, path+".certificates",
-				"the certificate of "+e.Name+" expires "+e.NotAfter.UTC().Format(time.RFC3339),
-				"replace the file; the new certificate is loaded automatically"))
+		if !e.NotAfter.Before(time.Now().Add(expirySoon)) {
+			continue
 		}
+		hint := "replace the file; the new certificate is loaded automatically"
+		if e.Intermediate != "" {
+			hint = "put the CA's current chain into the file; if this is a cross-signed root that no client needs, remove it"
+		}
+		warnings = append(warnings, warning(doc, path+".certificates",
+			e.Subject()+" expires "+e.NotAfter.UTC().Format(time.RFC3339), hint))
 	}
 	for _, file := range store.Incomplete() {
 		warnings = append(warnings, warning(doc, path+".certificates",

@@ -19,6 +19,9 @@ import (
 // troubleInterval is how often watchTrouble checks.
 const troubleInterval = time.Second
 
+// handshakesComponent is degraded while most TLS handshakes are rejected. Anybody can cause that, so it never pages.
+const handshakesComponent = "handshakes"
+
 // watchTrouble reports what is switched on and does not work. From there it reaches /readyz, sluice status, the admin UI,
 // the metrics and the alert degraded. None of it makes this node unready. docs/reference/metrics.md lists them.
 func (a *app) watchTrouble(ctx context.Context) error {
@@ -37,6 +40,7 @@ func (a *app) watchTrouble(ctx context.Context) error {
 		a.health.Degrade("memory", a.fullMemory(memory.get(time.Now())))
 		a.health.Degrade("overload", overload.update(a.gateway.Memory().Stats(), time.Now()))
 		a.health.Degrade("proxies", a.gateway.ProxyTrouble(time.Now()))
+		a.health.Degrade(handshakesComponent, a.listeners.HandshakeTrouble(time.Now()))
 		a.health.Degrade("sessions", telemetry.Troubles(a.logins.Store.Trouble(), a.logins.Store.Full()))
 		a.health.Degrade("authorizers", a.gateway.AuthorizerTrouble(time.Now()))
 		a.health.Degrade("refunds", a.gateway.RefundTrouble(time.Now()))

@@ -1,7 +1,10 @@
 package proxy
 
 import (
+	"errors"
+	"fmt"
 	"log/slog"
+	"net/http"
 	"net/netip"
 	"strings"
 	"sync/atomic"
@@ -30,28 +33,57 @@ const (
 	maxErrorBytes      = 300
 )
 
-// handshakeWarnings has the warning for each reason with which one side has rejected a handshake.
-var handshakeWarnings = [httpserver.HandshakeFailures]string{
-	httpserver.ClientAlert: "a client has rejected the TLS handshake, usually because of the certificate: " +
-		"check its names, its chain and their expiry",
-	httpserver.ClientCertificate: "a client has no certificate that tls.client of the listener accepts",
-	httpserver.NoVersion:         "a client offers only versions of TLS below tls.min_version of the listener",
-	httpserver.NoCipher: "a client has no cipher suite in common with the listener; " +
-		"tls.legacy of the listener allows old ones",
-	httpserver.PlainHTTP: "a client has sent plain HTTP to a listener with tls",
-	httpserver.ProxyHeader: "a peer has sent a PROXY header, which the listener reads only with proxy_protocol, " +
-		"and only from trusted_proxies",
-	httpserver.OtherRejection: "sluice has rejected a TLS handshake",
+// handshakeTexts has the warning for each reason with which one side has rejected a handshake, and what the status says
+// when most handshakes end that way.
+var handshakeTexts = [httpserver.HandshakeFailures]struct{ warning, trouble string }{
+	httpserver.ClientAlert: {
+		"a client has rejected the TLS handshake, usually because of the certificate: " +
+			"check its names, its chain and their expiry",
+		"clients reject the certificate, so check its names, its chain and their expiry",
+	},
+	httpserver.ClientCertificate: {
+		"a client has no certificate that tls.client of the listener accepts",
+		"clients have no certificate that tls.client accepts",
+	},
+	httpserver.NoVersion: {
+		"a client offers only versions of TLS below tls.min_version of the listener",
+		"clients offer only versions below tls.min_version",
+	},
+	httpserver.NoCipher: {
+		"a client has no cipher suite in common with the listener; tls.legacy of the listener allows old ones",
+		"clients have no cipher suite in common with the listener, and tls.legacy allows old ones",
+	},
+	httpserver.PlainHTTP: {
+		"a client has sent plain HTTP to a listener with tls",
+		"clients or a load balancer send plain HTTP",
+	},
+	httpserver.ProxyHeader: {
+		"a peer has sent a PROXY header, which the listener reads only with proxy_protocol, and only from trusted_proxies",
+		"sends a PROXY header; if that is your load balancer, it needs proxy_protocol and a place in trusted_proxies",
+	},
+	httpserver.OtherRejection: {
+		"sluice has rejected a TLS handshake",
+		"sluice rejects them, and its log has the error",
+	},
 }
 
 // handshakes counts the TLS handshakes at one address, through all reloads.
 type handshakes struct {
 	ended    [httpserver.HandshakeFailures]atomic.Int64 // by the reason of the failure; at 0, the successes
 	warnings [httpserver.HandshakeFailures]telemetry.Throttle
+
+	lastProxy atomic.Pointer[netip.Addr] // that has sent a PROXY header in vain; set before that is counted
+	past      []handshakeCounts          // of the last minute, oldest first; guarded by Listeners.mu
+}
+
+// handshakeCounts has the values of handshakes.ended at one time.
+type handshakeCounts struct {
+	at    time.Time
+	ended [httpserver.HandshakeFailures]int64
 }
 
 func newHandshakes() *handshakes {
-	h := new(handshakes)
+	h := &handshakes{past: []handshakeCounts{{at: time.Now()}}}
 	for i := range h.warnings {
 		h.warnings[i].Every = handshakeWarningEvery
 	}
@@ -62,6 +94,9 @@ func newHandshakes() *handshakes {
 func (l *Listeners) observeHandshakes(o *listener) func(*httpserver.Handshake) {
 	address := o.conf.Address
 	return func(h *httpserver.Handshake) {
+		if h.Failure == httpserver.ProxyHeader {
+			o.handshakes.lastProxy.Store(new(inbound.ParsePeer(h.Remote)))
+		}
 		o.handshakes.ended[h.Failure].Add(1)
 		if h.Failure == 0 {
 			return
@@ -84,7 +119,82 @@ func (h *handshakes) warn(log *slog.Logger, listener string, f *failedHandshake)
 	if f.name != "" {
 		attrs = append(attrs, slog.String(telemetry.KeyName, f.name))
 	}
-	h.warnings[f.reason].Warn(log, handshakeWarnings[f.reason], attrs...)
+	h.warnings[f.reason].Warn(log, handshakeTexts[f.reason].warning, attrs...)
+}
+
+// warnOfProxyHeaders wraps respond for a listener without TLS. A PROXY header that is not read arrives there as a
+// malformed request, and gets the same warning as in a handshake.
+func (l *Listeners) warnOfProxyHeaders(o *listener, respond badRequestFunc) badRequestFunc {
+	address := o.conf.Address
+	return func(w http.ResponseWriter, proto, remote string, status int, reason string) {
+		if reason == httpserver.UnreadProxyHeader {
+			o.handshakes.warn(l.log, address, &failedHandshake{
+				client: inbound.ParsePeer(remote), reason: httpserver.ProxyHeader, err: errors.New(reason),
+			})
+		}
+		respond(w, proto, remote, status, reason)
+	}
+}
+
+// badRequestFunc is the type of httpserver.Server.BadRequest.
+type badRequestFunc = func(w http.ResponseWriter, proto, remote string, status int, reason string)
+
+// leastRejected is how many handshakes of a listener must be rejected within a minute before that is a problem.
+const leastRejected = 20
+
+// HandshakeTrouble returns the listeners at which more handshakes were rejected in the last minute than have succeeded,
+// or nil. It compares the counts with those of its earlier calls, so call it about once a second.
+func (l *Listeners) HandshakeTrouble(now time.Time) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var list []error
+	for address, o := range l.open {
+		if why := o.handshakes.trouble(now); why != "" {
+			list = append(list, fmt.Errorf("at %s, most TLS handshakes fail %s", address, why))
+		}
+	}
+	return telemetry.Troubles(list...)
+}
+
+// trouble returns the commonest reason while most handshakes are rejected, or "". It has neither figures nor a client's
+// text, so that nodes with the same problem have the same line.
+func (h *handshakes) trouble(now time.Time) string {
+	ended := h.lastMinute(now)
+	var rejected int64
+	commonest := httpserver.ClientAlert
+	for reason := range httpserver.HandshakeFailures {
+		if !reason.IsRejection() {
+			continue
+		}
+		rejected += ended[reason]
+		if ended[reason] > ended[commonest] {
+			commonest = reason
+		}
+	}
+	if rejected < leastRejected || rejected <= ended[0] {
+		return ""
+	}
+	why := handshakeTexts[commonest].trouble
+	if commonest == httpserver.ProxyHeader {
+		why = h.lastProxy.Load().String() + " " + why
+	}
+	return "(" + commonest.String() + "): " + why
+}
+
+// lastMinute returns how many handshakes have ended in each way within the last minute.
+func (h *handshakes) lastMinute(now time.Time) (ended [httpserver.HandshakeFailures]int64) {
+	counts := handshakeCounts{at: now}
+	for i := range counts.ended {
+		counts.ended[i] = h.ended[i].Load()
+	}
+	h.past = append(h.past, counts)
+	for now.Sub(h.past[1].at) >= time.Minute {
+		h.past = h.past[1:]
+	}
+	for i := range ended {
+		ended[i] = counts.ended[i] - h.past[0].ended[i]
+	}
+	return ended
 }
 
 // collect emits the failures of a listener.

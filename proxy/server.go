@@ -25,7 +25,7 @@ func (l *Listeners) newServer(o *listener) *httpserver.Server {
 		BodyRate:       cmp.Or(int(o.conf.MinRate), -1),
 		BodyGrace:      o.conf.Timeout.Body.Std(),
 		WriteTimeout:   o.conf.Timeout.Write.Std(),
-		BadRequest:     o.handler.rejectUnparsed,
+		BadRequest:     l.warnOfProxyHeaders(o, o.handler.rejectUnparsed),
 		MaxStreams:     o.conf.MaxStreams,
 		Memory:         &l.gateway.memory,
 		H2C:            o.conf.TLS == nil,

@@ -46,7 +46,7 @@ var families = []Family{
 	{"sluice_capacity_used", typeGauge, []string{"service"}, "Requests of this node that the service works on, of all tenants together."},
 	{"sluice_capacity_wait_seconds", typeHistogram, nil, "How long requests waited in the queue of a busy service."},
 	{"sluice_capacity_waiting", typeGauge, []string{"service"}, "Requests in the queue of the service. With per_tenant, each waits only behind those of its own tenant."},
-	{"sluice_certificate_not_after_seconds", typeGauge, []string{"name"}, "Unix time at which the certificate served for the name expires."},
+	{"sluice_certificate_not_after_seconds", typeGauge, []string{"name"}, "Unix time at which the certificate served for the name expires, or before it an intermediate that clients need."},
 	{"sluice_cluster_clock_skew_seconds", typeGauge, []string{"peer"}, "How far the peer's wall clock is ahead of this node's."},
 	{"sluice_cluster_members", typeGauge, []string{"state"}, "Members of the cluster as this node sees them: alive, suspect, dead or left."},
 	{"sluice_cluster_node_info", typeGauge, []string{"node", "replica"}, "Always 1; the labels name this node and its incarnation."},

@@ -242,7 +242,7 @@ groups:
         for: 10m
         labels: {severity: ticket, rule: certificate}
         annotations:
-          summary: "the certificate of {{ $labels.name }} expires in {{ $value | humanizeDuration }}"
+          summary: "the certificate of {{ $labels.name }} or its chain expires in {{ $value | humanizeDuration }}"
           command: 'sluice check'
           runbook_url: 'docs/alerts.md#certificate'
       - alert: SluiceCertificateExpired

@@ -111,7 +111,7 @@ tests:
       - {eval_time: 40m, alertname: SluiceLimitViolations, exp_alerts: []}
       - eval_time: 70m
         alertname: SluiceCertificateExpiring
-        exp_alerts: [{exp_labels: {severity: ticket, rule: certificate, name: n}, exp_annotations: {summary: "the certificate of n expires in 6d 21h 30m 0s", command: "sluice check", runbook_url: "docs/alerts.md#certificate"}}]
+        exp_alerts: [{exp_labels: {severity: ticket, rule: certificate, name: n}, exp_annotations: {summary: "the certificate of n or its chain expires in 6d 21h 30m 0s", command: "sluice check", runbook_url: "docs/alerts.md#certificate"}}]
       - {eval_time: 77m, alertname: SluiceCertificateExpiring, exp_alerts: []}
       - eval_time: 10m
         alertname: SluiceRedisDown

@@ -81,7 +81,7 @@ func (s *Store) served() map[string]time.Time {
 	for key, store := range s.stores {
 		if !strings.HasPrefix(key, "client ") {
 			for _, e := range store.NotAfter() {
-				names[e.Name] = e.NotAfter
+				names[e.Name] = e.ServedUntil
 			}
 		}
 	}
@@ -330,6 +330,14 @@ func (s *Store) GivenExpired(now time.Time) (names []string) {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// Expiries returns when the certificates of each name expire.
+func (s *Store) Expiries() (all []certs.Expiry) {
+	for _, store := range s.stores {
+		all = append(all, store.NotAfter()...)
+	}
+	return all
 }
 
 // Collect emits when the certificate of each name expires.

@@ -113,7 +113,7 @@ var prometheusRules = []prometheusRule{
 		`min by (name) (label_replace(sluice_alert_signal{kind="certificate"}, "name", "$1", "about", "(.*)") or ` +
 			// Versions before 0.7 lack that signal.
 			`(sluice_certificate_not_after_seconds - time() and on (instance) sluice_config_info{version=~"v?0[.][0-6][.].*"})) BOUND`,
-		"the certificate of {{ $labels.name }} expires in {{ $value | humanizeDuration }}", "", false},
+		"the certificate of {{ $labels.name }} or its chain expires in {{ $value | humanizeDuration }}", "", false},
 	{"certificate_expired", "SluiceCertificateExpired", signalOf("sum by (about)", CertificateExpired),
 		"clients get the expired certificate of {{ $labels.about }} from {{ $value }} of the nodes", "", true},
 	{"acme", "SluiceCertificateNotIssued", signalOf("max by (about)", "acme"),

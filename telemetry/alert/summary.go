@@ -135,10 +135,14 @@ func (a *Alert) aboutGateway() string {
 	case StoreDown:
 		return nodes + " cannot use the database (" + a.Labels["engine"] + "), so changes are rejected there"
 	case Certificate:
-		if a.Value <= 0 {
-			return "the certificate of " + a.Labels["name"] + " has expired"
+		which := "the certificate of " + a.Labels["name"]
+		if name := a.Labels["intermediate"]; name != "" {
+			which = "the intermediate certificate " + name + " in the chain of " + a.Labels["name"]
 		}
-		return "the certificate of " + a.Labels["name"] + " expires in " + duration(a.Value)
+		if a.Value <= 0 {
+			return which + " has expired"
+		}
+		return which + " expires in " + duration(a.Value)
 	case CertificateExpired:
 		return "clients get the expired certificate of " + a.Labels["name"] + " from " + nodes
 	case ACME:

@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -15,7 +16,8 @@ import (
 // ownCert is a certificate of the configuration, as opposed to one for a tenant's domain.
 type ownCert struct {
 	leaf      *x509.Certificate
-	lastGiven atomic.Int64 // when a client that wanted it has last got it after its expiry, in Unix seconds; 0: never
+	first     *x509.Certificate // to expire, of those that clients need: leaf, or an intermediate
+	lastGiven atomic.Int64      // when a client that wanted it has last got it after its expiry, in Unix seconds; 0: never
 }
 
 // givenTime is how long a handshake with an expired certificate is reported. It is below the default rule's three
@@ -31,6 +33,15 @@ func (c *ownCert) name() string {
 		return c.leaf.IPAddresses[0].String()
 	}
 	return c.leaf.Subject.CommonName
+}
+
+// expiry returns until when clients accept the certificate for a name.
+func (c *ownCert) expiry(name string) Expiry {
+	e := Expiry{Name: name, NotAfter: c.first.NotAfter, ServedUntil: c.leaf.NotAfter}
+	if c.first != c.leaf {
+		e.Intermediate = cmp.Or(c.first.Subject.CommonName, c.first.Subject.String(), "without a name")
+	}
+	return e
 }
 
 // noteGiven records that a client which asked for serverName has got c.
@@ -88,17 +99,21 @@ func (s *Store) GivenExpired(now time.Time) (names []string) {
 }
 
 // Expired returns an error that names the certificates which have expired and are not replaced, whether clients get
-// them or not, or nil.
+// them or not, or nil. Intermediates that clients need are among them.
 func (s *Store) Expired(now time.Time) error {
 	var list []error
 	set := s.set.Load()
 	for _, own := range set.own {
-		if !now.After(own.leaf.NotAfter) {
+		if !now.After(own.first.NotAfter) {
 			continue
 		}
-		if name, isUncovered := set.uncoveredName(own, now); isUncovered {
-			at := own.leaf.NotAfter.UTC().Format(time.RFC3339)
-			list = append(list, fmt.Errorf("the certificate of %s expired at %s", name, at))
+		name, isServed := own.name(), true // only the expiry of its leaf makes a certificate give way to another
+		if now.After(own.leaf.NotAfter) {
+			name, isServed = set.uncoveredName(own, now)
+		}
+		if isServed {
+			e := own.expiry(name)
+			list = append(list, fmt.Errorf("%s expired at %s", e.Subject(), e.NotAfter.UTC().Format(time.RFC3339)))
 		}
 	}
 	return telemetry.Troubles(list...)

@@ -77,9 +77,7 @@ func sortChain(certs []*x509.Certificate, own int) []*x509.Certificate {
 	for next := own; next >= 0; {
 		last := rest[next]
 		sorted, rest = append(sorted, last), slices.Delete(rest, next, next+1)
-		next = slices.IndexFunc(rest, func(x *x509.Certificate) bool {
-			return bytes.Equal(x.RawSubject, last.RawIssuer) && last.CheckSignatureFrom(x) == nil
-		})
+		next = slices.IndexFunc(rest, func(x *x509.Certificate) bool { return hasIssued(x, last) })
 	}
 	return append(sorted, rest...)
 }

@@ -32,30 +32,30 @@ func newCertSet(pairs []*pair, issued []*tls.Certificate) *certSet {
 	s := &certSet{byName: byName(fromFiles), issued: byName(issued), own: map[*tls.Certificate]*ownCert{}}
 	all := slices.Concat(fromFiles, issued)
 	for _, c := range all {
-		s.own[c] = &ownCert{leaf: c.Leaf}
+		s.own[c] = &ownCert{leaf: c.Leaf, first: firstToExpire(c, nil)}
 	}
 	for _, c := range fromFiles {
 		name := cmp.Or(c.Leaf.Subject.CommonName, s.own[c].name())
 		if len(c.Leaf.DNSNames) == 0 && name != "" {
-			s.expiries = append(s.expiries, Expiry{name, c.Leaf.NotAfter}) // nobody asks for this name
+			s.expiries = append(s.expiries, s.own[c].expiry(name)) // nobody asks for this name
 		}
 	}
 	for name, certs := range s.byName {
-		e := Expiry{name, firstExpiry(certs)}
-		if next := s.issued[name]; next != nil && e.NotAfter.Before(firstExpiry(next)) {
-			e.NotAfter = firstExpiry(next) // used when the one from a file has expired
+		e := s.firstExpiry(name, certs)
+		if next := s.issued[name]; next != nil && e.Intermediate == "" { // used when the leaf from a file has expired
+			e = slices.MaxFunc([]Expiry{e, s.firstExpiry(name, next)}, byTime)
 		}
 		s.expiries = append(s.expiries, e)
 	}
 	for name, certs := range s.issued {
 		if s.byName[name] == nil {
-			s.expiries = append(s.expiries, Expiry{name, firstExpiry(certs)})
+			s.expiries = append(s.expiries, s.firstExpiry(name, certs))
 		}
 	}
 	for _, c := range issued {
 		if len(c.Leaf.IPAddresses) > 0 {
 			s.byIP = append(s.byIP, c)
-			s.expiries = append(s.expiries, Expiry{c.Leaf.IPAddresses[0].String(), c.Leaf.NotAfter})
+			s.expiries = append(s.expiries, s.own[c].expiry(c.Leaf.IPAddresses[0].String()))
 		}
 	}
 	slices.SortFunc(s.expiries, func(a, b Expiry) int { return strings.Compare(a.Name, b.Name) })
@@ -90,10 +90,15 @@ func byName(all []*tls.Certificate) map[string][]*tls.Certificate {
 	return names
 }
 
-func firstExpiry(certs []*tls.Certificate) time.Time {
-	byExpiry := func(a, b *tls.Certificate) int { return a.Leaf.NotAfter.Compare(b.Leaf.NotAfter) }
-	return slices.MinFunc(certs, byExpiry).Leaf.NotAfter
+func (s *certSet) firstExpiry(name string, certs []*tls.Certificate) Expiry {
+	all := make([]Expiry, len(certs))
+	for i, c := range certs {
+		all[i] = s.own[c].expiry(name)
+	}
+	return slices.MinFunc(all, byTime)
 }
+
+func byTime(a, b Expiry) int { return a.NotAfter.Compare(b.NotAfter) }
 
 // cost orders certificates by the cost of a signature.
 func cost(c *tls.Certificate) int {

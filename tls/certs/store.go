@@ -176,7 +176,18 @@ func (s *Store) GetCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, er
 // Expiry says until when the certificates for a name are valid.
 type Expiry struct {
 	Name     string    // host name or wildcard
-	NotAfter time.Time // the earliest expiry among the certificates for the name
+	NotAfter time.Time // the earliest expiry among the certificates for the name, and the intermediates that they need
+
+	Intermediate string    // the name of the intermediate that expires then; "": a certificate for Name does
+	ServedUntil  time.Time // the expiry of the leaf, after which a certificate gives way to another
+}
+
+// Subject names the certificate that expires, as the subject of a sentence.
+func (e Expiry) Subject() string {
+	if e.Intermediate != "" {
+		return "the intermediate certificate " + e.Intermediate + " in the chain of " + e.Name
+	}
+	return "the certificate of " + e.Name
 }
 
 // NotAfter returns the expiry of each name, sorted by name.

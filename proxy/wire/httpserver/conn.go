@@ -280,7 +280,7 @@ func (c *conn) receive(x *exchange) (keep bool) {
 		return false // the connection was closed meanwhile
 	}
 	if err != nil {
-		c.refuse(x, err)
+		c.refuse(x, c.blameProxyHeader(head, err))
 		return false
 	}
 	c.in.Release() // unless more than the head has come
