@@ -231,7 +231,7 @@ func TestUIIsNotGreenWhileCustomersAreRejected(t *testing.T) {
 	g := c.nodes[0]
 	g.Start()
 	p := browser.Open(t, strings.TrimSpace(c.cli(g, "ui")))
-	p.Sees("All systems operational")
+	p.Sees("No alerts are firing, and all nodes are up.")
 	c.send(g)
 	p.Sees("Most requests are rejected", "5 of 5 responses in the last minute were 4xx, mostly 401.")
 	p.Go("/ui/requests")

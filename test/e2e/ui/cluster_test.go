@@ -30,7 +30,7 @@ logs: {access: {file: "off"}}
 func TestUILiveFiguresSurviveAnUpgrade(t *testing.T) {
 	t.Parallel()
 	p, g := openCluster(t, "/ui/")
-	p.Sees("All systems operational")
+	p.Sees("No alerts are firing, and all nodes are up.")
 	browser.Eval[any](p, `window.connected = fetch; window.fetch = () => Promise.reject(new TypeError("no connection")); 0`)
 	p.Sees("Cannot reach the gateway. Data may be out of date.")
 	browser.Eval[any](p, `window.fetch = connected; 0`)

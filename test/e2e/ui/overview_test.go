@@ -117,6 +117,7 @@ func TestUIPutsAnOutageFirstAndMergesSlowEndpoints(t *testing.T) {
 	t.Parallel()
 	u, p := openOverview(t)
 	u.Client(t).Get("/works").Want(200)
+	p.Sees("All systems operational") // the request is counted
 	var alerts []object
 	add := func(kind, severity, title, summary string, value float64, labels object) object {
 		a := object{
@@ -148,6 +149,7 @@ func TestUIPutsAnOutageFirstAndMergesSlowEndpoints(t *testing.T) {
 	p.Sees("6 endpoints, routes or tenants are slower")
 
 	const summary = "8 of 9 customers that are usually answered get no answer: they give up waiting for the service orders"
+	const line = "8 of 9 customers that are usually answered get no answer They give up waiting for the service orders"
 	outage := add("outage", "page", "Customers get no answer", summary, 8./9, nil)
 	delete(outage, "labels")
 	outage["command"] = `sluice logs --since 15m --status '>=400' --grep '"service":"orders"'`
@@ -158,6 +160,11 @@ func TestUIPutsAnOutageFirstAndMergesSlowEndpoints(t *testing.T) {
 	}
 	p.Accessible()
 	browser.Picture(t, p, "overview-outage")
+	outage["command"] = "sluice status" // as when handshakes fail
+	show()
+	if got := browser.Eval[string](p, `document.querySelector(".verdict a").pathname`); got != "/ui/cluster" {
+		t.Errorf("an outage without requests links to %s, want the cluster", got)
+	}
 
 	for i := range 8 {
 		add("disk", "page", "Low on disk space", fmt.Sprint("disk ", i, " is full"), 1, object{})
@@ -165,11 +172,98 @@ func TestUIPutsAnOutageFirstAndMergesSlowEndpoints(t *testing.T) {
 	slices.Reverse(alerts) // the API lists the newest first
 	outage["silenced"] = true
 	editResponses(p, "/api/v1/cluster/nodes", `(body) => ({nodes: [...body.nodes, {name: "gw-2", state: "dead", degraded: []}]})`)
-	if lines := show(); !strings.Contains(lines[0], summary) || !strings.Contains(lines[1], "gw-2") {
+	if lines := show(); !strings.Contains(lines[0], line) || !strings.Contains(lines[1], "gw-2") {
 		t.Errorf("the lines are %q, want the outage first although it is silenced, and then the dead node", lines)
 	}
 	visit(p, "/ui/alerts")
 	if first := browser.Eval[string](p, `document.querySelector(".alerts-one").innerText`); !strings.Contains(first, summary) {
 		t.Errorf("the first alert is %q, want the outage", first)
 	}
+}
+
+func TestUIGivesNoAllClearWithoutTraffic(t *testing.T) {
+	t.Parallel()
+	u, p := openOverview(t)
+	p.Sees("No requests", "The nodes have seen none since", "No alerts are firing")
+	u.Client(t).Get("/works").Want(200)
+	p.Sees("All systems operational")
+
+	editResponses(p, "/api/v1/live", `(body) => ({...body, total: {...body.total, requests: 0, rate: 0, status: {}}})`)
+	now := time.Now().UTC().Truncate(time.Minute)
+	for name, c := range map[string]struct {
+		minutesAgo []int // of the steps with requests
+		requests   int   // in each
+		want       string
+	}{
+		"a busy site":         {[]int{9, 8, 7, 6, 5}, 600, "Traffic has stopped"},
+		"a quiet site":        {[]int{50, 31, 12, 5}, 2, "No requests"},
+		"a job every quarter": {[]int{50, 35, 20, 5}, 600, "No requests"},
+		"since last night":    {[]int{320, 310, 300}, 6000, "Traffic has stopped"},
+	} {
+		var steps []object
+		last := now
+		for _, ago := range c.minutesAgo {
+			last = now.Add(-time.Duration(ago) * time.Minute)
+			steps = append(steps, object{"time": last, "requests": c.requests, "status": object{}})
+		}
+		editResponses(p, "/api/v1/live/history", fmt.Sprintf(`(body, url) => !url.searchParams.get("window").endsWith("h") ? body :
+			{...body, steps: %s.filter(s => Date.now() - Date.parse(s.time) < parseInt(url.searchParams.get("window")) * 3.6e6)}`,
+			must.JSON(steps)))
+		testkit.Await(t, name+" has a time", func() bool { return len(verdictTimes(p)) == 1 })
+		lines, since := verdictLines(p), verdictTimes(p)[0]
+		if len(lines) != 1 || !strings.HasPrefix(lines[0], c.want) || !since.Equal(last) {
+			t.Errorf("%s: got %q since %v, want %q since %v", name, lines, since, c.want, last)
+		}
+		p.Gone("All systems operational")
+	}
+	p.Accessible()
+}
+
+// verdictTimes returns the times in the lines at the top of the overview.
+func verdictTimes(p *browser.Page) []time.Time {
+	return browser.Eval[[]time.Time](p, `[...document.querySelectorAll(".verdict time")].map(t => t.dateTime)`)
+}
+
+func TestUISaysOnceWhatIsWrongAndWhenItBegan(t *testing.T) {
+	t.Parallel()
+	u, p := openOverview(t)
+	u.Client(t).Get("/works").Want(200)
+	fired := time.Now().UTC().Truncate(time.Second).Add(-10 * time.Minute)
+	for _, c := range []struct {
+		kind, condition, title, summary, want string
+		before                                time.Duration
+	}{
+		{
+			"outage", "> 50% for 2m until < 25% for 9m", "Customers get no answer",
+			"8 of 9 customers that are usually answered get no answer: sluice rejects them with 401",
+			"8 of 9 customers that are usually answered get no answer sluice rejects them with 401. Since", 2 * time.Minute,
+		},
+		{
+			"certificate", "< 7d for 1h30m", "Certificate expires soon", "the certificate of api.example expires in 3 days",
+			"The certificate of api.example expires in 3 days Since", 90 * time.Minute,
+		},
+		{
+			"error_rate", "by route > 5% until < 2% for 5m", "High error rate", "route shop fails with 5xx for 9% of requests",
+			"High error rate Route shop fails with 5xx for 9% of requests. Since", 0,
+		},
+	} {
+		alert := object{
+			"id": "1", "rule": c.kind, "kind": c.kind, "severity": "page", "state": "firing", "condition": c.condition,
+			"title": c.title, "summary": c.summary, "fired": fired, "since": fired.Add(time.Minute), // it was recovering
+		}
+		editResponses(p, "/api/v1/alerts", fmt.Sprintf(`() => ({items: [%s]})`, must.JSON(alert)))
+		p.Sees(c.want)
+		if got, want := verdictTimes(p)[0], fired.Add(-c.before); !got.Equal(want) {
+			t.Errorf("%s: got the time %v, want %v", c.kind, got, want)
+		}
+	}
+}
+
+func TestUIShowsARejectedPreflight(t *testing.T) {
+	t.Parallel()
+	u, p := openOverview(t)
+	preflight := u.Client(t).Do("OPTIONS", "/items", testkit.Header("Origin", "https://<b>console.example"),
+		testkit.Header("Access-Control-Request-Method", "GET")).Want(200)
+	visit(p, "/ui/requests/"+preflight.Header.Get("X-Request-Id"))
+	p.Sees("Preflight rejected", "the origin https://<b>console.example is not allowed")
 }

@@ -3,7 +3,7 @@ import { useHref } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { Badge, Command, Empty, Icon, Loaded, Time, useLoad, type State } from "../../kit";
 import { may } from "../../session";
-import { isOutage, noRoute, rangeOf, requestsOf } from "./requests";
+import { isOfConnections, isOutage, noRoute, rangeOf, requestsOf } from "./requests";
 import { sentencesOf } from "./sentences";
 import { SilenceForm } from "./silence_form";
 import { AlertDetail, AlertTitle } from "./title";
@@ -87,6 +87,6 @@ function Places({ alert }: { alert: Alert }) {
   if (requests) links.push(["View requests", href("/requests", undefined, requests)]);
   if (labels.service) links.push(["View service", href("/routes", undefined, { ...query, service: labels.service })]);
   if (["attacks", "bans", "credential_banned", "credential_suspected", "auth_failures", "auth_rise"].includes(kind)) links.push(["View attack", href("/security", undefined, query)]);
-  if (labels.node || /^(redis|store|certificate|disk|memory|node|config|open_files|limits_|degraded)/.test(kind)) links.push(["View cluster", href("/cluster")]);
+  if (labels.node || isOfConnections(alert) || /^(redis|store|certificate|disk|memory|node|config|open_files|limits_|degraded)/.test(kind)) links.push(["View cluster", href("/cluster")]);
   return <>{links.map(([text, to]) => <a key={to} class="alerts-place" href={to}>{text}</a>)}</>;
 }

@@ -66,9 +66,21 @@ function spelled(value: string): string {
   return value.replace("/s", " a second").replace(/([\d.]+)([a-zµ]+)/g, time).trim();
 }
 
+const unitMs: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+
+function partsOf(kind: string, condition: string): Partial<Record<string, string>> | undefined {
+  return syntax.exec(condition.trim().replace(new RegExp(`^${kind}\\b *`), ""))?.groups;
+}
+
+/** For how many milliseconds a condition must hold before its alert fires. */
+export function waitOf(kind: string, condition: string): number {
+  const parts = (partsOf(kind, condition)?.wait ?? "").matchAll(/([\d.]+)([a-zµ]+)/g);
+  return [...parts].reduce((sum, [, n, unit = ""]) => sum + Number(n) * (unitMs[unit] ?? 0), 0);
+}
+
 /** Says when a rule fires, and in further sentences whatever else it sets. A text that it cannot read stays as it is. */
 export function sentencesOf(kind: string, condition: string): { fires: string; more: string } {
-  const parts = syntax.exec(condition.trim().replace(new RegExp(`^${kind}\\b *`), ""))?.groups;
+  const parts = partsOf(kind, condition);
   const [any, counted] = counts[kind] ?? [];
   const [subject, unit] = measures[kind] ?? [counted && `the number of ${counted}`];
   if (!parts || !subject) return { fires: condition, more: "" };

@@ -18,11 +18,11 @@ export function AlertTitle({ of: { title, summary, labels = {} }, alone = false 
   );
 }
 
-/** The summary of an alert as a sentence, with the name of its tenant. A first word such as p95 or gw-1 stays as it is. */
-export function AlertDetail({ of: { summary, labels = {} } }: { of: Schema<"Alert"> }) {
+/** The summary of an alert as a sentence, with the name of its tenant. A first word such as p95, gw-1 or sluice stays as it is. */
+export function AlertDetail({ of: { summary, labels = {} }, end = "." }: { of: Schema<"Alert">; end?: string }) {
   const first = summary.split(" ", 1)[0] ?? "";
-  const isWord = /^[a-z]+$/.test(first) && !labels.operation?.startsWith(first);
-  const sentence = `${isWord ? capital(summary) : summary}.`;
+  const isWord = /^[a-z]+$/.test(first) && first !== "sluice" && !labels.operation?.startsWith(first);
+  const sentence = `${isWord ? capital(summary) : summary}${end}`;
   const { tenant } = labels;
   const isNamed = summary.includes(`tenant ${tenant ?? ""} ("`); // by the node, unless that is of 0.9.0
   const at = tenant && !isNamed ? summary.indexOf(`tenant ${tenant}`) : -1;

@@ -1,7 +1,8 @@
+import type { ComponentChildren } from "preact";
 import type { Href } from "../../address";
 import type { Schema } from "../../api/client";
 import { exact, Name, Time } from "../../kit";
-import { noRoute, requestsOf } from "../alerts/requests";
+import { isOfConnections, noRoute, requestsOf, startOf } from "../alerts/requests";
 import { AlertDetail, AlertTitle } from "../alerts/title";
 import { levels, type Line } from "./lines";
 
@@ -11,16 +12,27 @@ function levelOf(a: Alert): Line["level"] {
   return a.state === "pending" || a.state === "recovering" ? a.state : a.severity;
 }
 
-function startOf(a: Alert): string {
-  return a.began ?? a.fired ?? a.since;
+/** Whether the summary has all the telling words of the title, so that a line with both would say them twice. */
+function repeatsTitle({ title, summary }: Alert): boolean {
+  const said = summary.toLowerCase().split(/\W+/);
+  const telling = title.toLowerCase().split(" ").filter((word) => word.length > 3 && word !== "still" && word !== "soon");
+  return telling.length > 0 && telling.every((word) => said.includes(word));
+}
+
+/** The title and the detail of an alert that is not over. A summary that repeats the title replaces it, up to its colon. */
+function wordsOf(a: Alert): [title: ComponentChildren, detail: ComponentChildren] {
+  if (!repeatsTitle(a)) return [<AlertTitle of={a} />, <AlertDetail of={a} />];
+  const [what = "", ...why] = a.summary.split(": ");
+  return [<AlertDetail of={{ ...a, summary: what }} end="" />, why.length > 0 && <AlertDetail of={{ ...a, summary: why.join(": ") }} />];
 }
 
 export function lineOf(a: Alert, href: Href): Line {
-  return {
-    key: a.id, level: levelOf(a), title: <AlertTitle of={a} alone={a.state === "recovering"} />, href: where(a, href),
-    detail: a.state === "recovering" ? <>Recovering since <Time at={a.since} as="minute" />.</>
-      : <><AlertDetail of={a} /> Since <Time at={startOf(a)} as="minute" />.{a.silenced && " Its notifications are silenced."}</>,
-  };
+  const line = { key: a.id, level: levelOf(a), href: where(a, href) };
+  if (a.state === "recovering") {
+    return { ...line, title: <AlertTitle of={a} alone />, detail: <>Recovering since <Time at={a.since} as="minute" />.</> };
+  }
+  const [title, detail] = wordsOf(a);
+  return { ...line, title, detail: <>{detail} Since <Time at={startOf(a)} as="minute" />.{a.silenced && " Its notifications are silenced."}</> };
 }
 
 /** A line for each alert. One slow database slows many endpoints, so the rises in latency of a service share a line. */
@@ -58,6 +70,7 @@ function where(alert: Alert, href: Href): string {
   const { kind, labels: { route, tenant, service } = {} } = alert;
   const requests = requestsOf(alert);
   if (requests) return href("/requests", undefined, requests);
+  if (isOfConnections(alert)) return href("/cluster");
   if (tenant) return href("/tenants", tenant);
   if (route && route !== noRoute) return href("/routes", route);
   if (service) return href("/routes", undefined, { service });

@@ -1,10 +1,11 @@
 import { useHref, type Href } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import { duration, exact, Failure, Icon, percent, Time, useLoad, type Load } from "../../kit";
+import { capital, duration, exact, Failure, Icon, percent, Time, useLoad, type Load } from "../../kit";
 import { isOutage } from "../alerts/requests";
 import { alertLines, lineOf } from "./alert-lines";
 import { clientLeft, gaveUpState } from "./errors";
 import { isCalm, levels, Lines, type Line } from "./lines";
+import { fetchSilence, isSilent, silenceLine } from "./silence";
 
 const shown = 6;
 
@@ -17,6 +18,8 @@ export function Verdict({ now }: { now: Load<Schema<"Live">> }) {
   const alerts = useLoad(fetchAlerts, [], { every: 10_000 });
   const nodes = useLoad((signal) => ok(api.GET("/api/v1/cluster/nodes", { signal })), [], { every: 10_000 });
   const routes = useLoad((signal) => ok(api.GET("/api/v1/routes", { signal })), [], { every: 60_000 });
+  const silent = now.data !== undefined && isSilent(now.data);
+  const silence = useLoad(async (signal) => (silent ? fetchSilence(signal) : undefined), [silent], { every: 10_000 });
   const outages = (alerts.data ?? []).filter(isOutage).map((a): Line => ({ ...lineOf(a, href), level: "outage" }));
   if (!alerts.data || !nodes.data || !now.data) {
     const failed = [now, alerts, nodes].find((load) => load.error && !load.data);
@@ -34,8 +37,11 @@ export function Verdict({ now }: { now: Load<Schema<"Live">> }) {
     title: `${n.name} ${words[n.state] ?? ""}`, detail: n.since && <>Since <Time at={n.since} />.</>, href: href("/cluster"),
   })));
   const problems = problemsOf(nodes.data.nodes);
-  for (const [key, { name, reason, nodes: names }] of problems) {
-    lines.push({ key, level: "ticket", title: `Degraded: ${name} on ${names.join(", ")}`, detail: reason, href: href("/cluster") });
+  for (const [key, { name, reason, since, nodes: names }] of problems) {
+    lines.push({
+      key, level: "ticket", title: `Degraded: ${name} on ${names.join(", ")}`, href: href("/cluster"),
+      detail: since ? <>{sentenceOf(reason)} Since <Time at={since} as="minute" />.</> : sentenceOf(reason),
+    });
   }
   const others = alerts.data.filter((a) => {
     // A rise is beyond chance from its first moment, so it is shown before it fires.
@@ -47,6 +53,7 @@ export function Verdict({ now }: { now: Load<Schema<"Live">> }) {
   });
   lines.push(...alertLines(others, routes.data?.items ?? [], href));
   lines.push(...trafficLines(now.data, lines, href));
+  if (silent) lines.push(silenceLine(silence.data, lines.length === 0, href));
   if (lines.length === 0) {
     return <p class="verdict good"><Icon name="ok" /> <span>All systems operational. No alerts are firing, and all nodes are up.</span></p>;
   }
@@ -101,18 +108,25 @@ function trafficLines({ total, gave_up: gaveUp, missing }: Schema<"Live">, above
   return lines;
 }
 
+/** A reason as a sentence. Its first word may be a name, which stays as it is. */
+function sentenceOf(reason: string): string {
+  return `${/^(an?|at|no|the) /.test(reason) ? capital(reason) : reason}${reason.endsWith(".") ? "" : "."}`;
+}
+
 interface Problem {
   name: string;
   reason: string;
+  since?: string;
   nodes: string[];
 }
 
-/** What does not work on nodes that serve, by component, with the reason of the first node. Dead nodes have their own lines. */
+/** What does not work on nodes that serve, by component, with the reason of the first node and the earliest time. Dead nodes have their own lines. */
 function problemsOf(nodes: readonly Schema<"Node">[]): Map<string, Problem> {
   const problems = new Map<string, Problem>();
   for (const node of nodes.filter((n) => n.state === "ready")) {
-    for (const { name, reason } of node.degraded.filter((r) => r.name !== "nodes")) {
-      const problem = problems.get(name) ?? { name, reason, nodes: [] };
+    for (const { name, reason, since } of node.degraded.filter((r) => r.name !== "nodes")) {
+      const problem = problems.get(name) ?? { name, reason, since, nodes: [] };
+      if (since && problem.since && since < problem.since) problem.since = since; // both are in UTC
       problem.nodes.push(node.name);
       problems.set(name, problem);
     }

@@ -45,8 +45,20 @@ export function stateOf(status: number): State {
   return status >= 500 ? "bad" : status >= 400 ? "warn" : "good";
 }
 
+/** Whether the request is a preflight after which the browser has stopped, although its status may be 2xx. */
+function isRejectedPreflight({ error }: Line): boolean {
+  return error?.startsWith("CORS preflight rejected") === true;
+}
+
+/** How a request has ended: the state of its status, and who responded. */
+export function endingOf(line: Line): { state: State; words: string } {
+  if (isRejectedPreflight(line)) return { state: "warn", words: "preflight rejected" };
+  return { state: stateOf(line.status), words: originWords(line.origin) };
+}
+
 /** Explains responses of sluice itself. Other origins are shown as they are. */
 const origins: Record<string, string> = {
+  cors: "preflight",
   blocked: "rejected by a security rule",
   "quota-exceeded": "rate limit exceeded",
   "quota-unknown": "quota could not be checked",
@@ -61,7 +73,7 @@ const origins: Record<string, string> = {
   "upstream-timeout": "upstream timed out",
 };
 
-export function originWords(origin: string): string {
+function originWords(origin: string): string {
   return origin === "upstream" ? "returned by the service" : origins[origin] ?? origin.replaceAll("-", " ");
 }
 

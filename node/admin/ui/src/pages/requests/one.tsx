@@ -8,7 +8,7 @@ import { Exchange, fetchPayloads } from "../captures/payload";
 import { Exclude } from "../security/exclude";
 import { useRuleWords } from "../security/rulewords";
 import { TenantNameAndId } from "../tenants/name";
-import { type Line, originWords, stateOf } from "./line";
+import { endingOf, type Line, stateOf } from "./line";
 import { BanCaller, NextStep } from "./next-step";
 import { tierSourceWords } from "../tenants/tier";
 
@@ -30,13 +30,14 @@ export function One({ id }: { id: string }) {
 function Told({ x, line }: { x: Explanation; line: Line }) {
   const href = useHref();
   const [banning, setBanning] = useState(false);
+  const ending = endingOf(line);
   const served = line.origin === "upstream" && line.status < 500 && line.status !== 429 && !x.firewall?.findings.length;
   const [rule, setRule] = useState<{ id: number; argument?: string | undefined }>();
   return (
     <>
       <h1><span class="method">{line.method}</span> {line.path}</h1>
       <p class="requests-outcome">
-        <Badge state={stateOf(line.status)}>{line.status}</Badge> {capital(originWords(line.origin))}
+        <Badge state={ending.state}>{line.status}</Badge> {capital(ending.words)}
         <small><Time at={line.time} /> · {duration(line.duration_ms)}{line.error && ` · ${line.error}`}</small>
       </p>
       <NextStep x={x} line={line} />

@@ -4,7 +4,7 @@ import { api, ok, type Schema } from "../../api/client";
 import { Badge, Choice, duration, Empty, exact, Filters, Find, Icon, Name, Skeleton, Table, Time, useLoad } from "../../kit";
 import { TenantName } from "../tenants/name";
 import { filters, filtersOf, kinds } from "../security/words";
-import { type Line, originWords, stateOf } from "./line";
+import { endingOf, type Line } from "./line";
 import { CountsChart } from "./over";
 import { Shares } from "./shares";
 
@@ -85,12 +85,12 @@ export function Search() {
         }
         columns={[
           { title: "Time", cell: (l) => <a href={href("/requests", l.request_id)}><Time at={l.time} /></a>, text: (l) => l.time },
-          { title: "Status", cell: (l) => <span title={originWords(l.origin)}><Badge state={stateOf(l.status)}>{l.status}</Badge></span>, text: (l) => l.status },
+          { title: "Status", cell: (l) => <span title={endingOf(l).words}><Badge state={endingOf(l).state}>{l.status}</Badge></span>, text: (l) => l.status },
           { title: "Request", cell: (l) => <><span class="method">{l.method}</span> <span class="path">{l.path}</span></>, text: (l) => `${l.method} ${l.path}` },
           { title: "Tenant", cell: (l) => l.tenant && <a href={href("/tenants", l.tenant)}><TenantName id={l.tenant} /></a>, text: (l) => l.tenant, minor: true },
           { title: "IP address", cell: (l) => <a class="address" href={href("/requests", undefined, { ...query, address: l.client_ip })}>{l.client_ip}</a>, text: (l) => l.client_ip, minor: true },
           { title: "Route", cell: (l) => l.route && <Name>{l.route}</Name>, text: (l) => l.route, minor: true },
-          { title: "Served by", cell: (l) => (l.origin === "upstream" ? <Name title={l.upstream}>{l.upstream?.replace(/^\w+:\/\//, "") ?? ""}</Name> : originWords(l.origin)), text: (l) => l.origin, minor: true },
+          { title: "Served by", cell: (l) => (l.origin === "upstream" ? <Name title={l.upstream}>{l.upstream?.replace(/^\w+:\/\//, "") ?? ""}</Name> : endingOf(l).words), text: (l) => l.origin, minor: true },
           { title: "Duration", cell: (l) => duration(l.duration_ms), text: (l) => l.duration_ms, number: true },
         ]} />
     </>
