@@ -4,8 +4,10 @@ import (
 	"net/http"
 	"time"
 
+	"sluice/proxy/inbound"
 	"sluice/proxy/reject"
 	"sluice/proxy/response"
+	"sluice/proxy/wire/httpserver"
 	"sluice/telemetry"
 	"sluice/telemetry/outage"
 )
@@ -100,6 +102,11 @@ func (g *Gateway) countCustomer(req *request) {
 	if e.Tenant == "" && who.Identity.Authenticated() {
 		e.Subject = who.Subject()
 	}
+	if state := req.tls; state != nil {
+		e.TLS = outage.TLS{
+			Listener: req.handler.address, Name: state.ServerName, HasCertificate: len(state.PeerCertificates) > 0,
+		}
+	}
 	e.Fate = req.fate
 	switch req.fate {
 	case outage.GaveUp:
@@ -120,4 +127,15 @@ func (g *Gateway) countCustomer(req *request) {
 		}
 	}
 	g.deps.Customers.Observe(&e)
+}
+
+// countHandshake counts a rejected handshake for the customer at its address.
+func (g *Gateway) countHandshake(listener string, h *httpserver.Handshake) {
+	if g.deps.Customers == nil {
+		return
+	}
+	g.deps.Customers.ObserveHandshake(&outage.Handshake{
+		Address: inbound.ParsePeer(h.Remote), Reason: h.Failure.String(),
+		TLS: outage.TLS{Listener: listener, Name: h.ServerName, HasCertificate: !h.LacksCertificate()},
+	}, time.Now())
 }

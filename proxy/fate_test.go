@@ -359,9 +359,11 @@ func (e ending) send(ctx context.Context, f *fixture, tenant string) {
 	}
 }
 
-func (f *fixture) census() outage.Census {
+func (f *fixture) census() outage.Census { return f.censusAt(time.Now()) }
+
+func (f *fixture) censusAt(now time.Time) outage.Census {
 	f.CatchUp()
 	w := f.deps.Customers
-	q := w.Query(time.Now(), false)
-	return w.Count(q, []*outage.Report{w.Report(q, time.Now())})
+	q := w.Query(now, false)
+	return w.Count(q, []*outage.Report{w.Report(q, now)})
 }

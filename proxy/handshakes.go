@@ -105,6 +105,7 @@ func (l *Listeners) observeHandshakes(o *listener) func(*httpserver.Handshake) {
 		failed := failedHandshake{client: inbound.ParsePeer(h.Remote), name: name, reason: h.Failure, err: h.Err}
 		if failed.reason.IsRejection() {
 			o.handshakes.warn(l.log, address, &failed)
+			l.gateway.countHandshake(address, h)
 		}
 	}
 }
@@ -143,17 +144,34 @@ type badRequestFunc = func(w http.ResponseWriter, proto, remote string, status i
 const leastRejected = 20
 
 // HandshakeTrouble returns the listeners at which more handshakes were rejected in the last minute than have succeeded,
-// or nil. It compares the counts with those of its earlier calls, so call it about once a second.
+// and that whose handshakes cause an outage, or nil. It compares the counts with those of its earlier calls, so call it
+// about once a second.
 func (l *Listeners) HandshakeTrouble(now time.Time) error {
+	list := []error{l.gateway.troubleOfCustomers()}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var list []error
 	for address, o := range l.open {
 		if why := o.handshakes.trouble(now); why != "" {
 			list = append(list, fmt.Errorf("at %s, most TLS handshakes fail %s", address, why))
 		}
 	}
 	return telemetry.Troubles(list...)
+}
+
+// troubleOfCustomers returns the problem to which the alert outage points when its cause is handshakes, or nil. A small
+// site has too few of them for leastRejected, and strangers may have another reason than its customers.
+func (g *Gateway) troubleOfCustomers() error {
+	if g.deps.Customers == nil {
+		return nil
+	}
+	cause, ok := g.deps.Customers.FailingHandshakes()
+	for reason := range httpserver.HandshakeFailures {
+		if ok && reason.String() == cause.Reason {
+			return fmt.Errorf("at %s, TLS handshakes of customers fail (%s): %s",
+				cause.Listener, reason, handshakeTexts[reason].trouble)
+		}
+	}
+	return nil
 }
 
 // trouble returns the commonest reason while most handshakes are rejected, or "". It has neither figures nor a client's

@@ -95,7 +95,7 @@ func (g *Gateway) finish(req *request) {
 	if g.deps.Detector != nil {
 		req.observation = req.bans.Observation(&req.listener.proxies, req.decision)
 	}
-	req.fate = req.findFate()
+	req.fate, req.tls = req.findFate(), req.head.HTTP.TLS
 	req.endCapture()
 	if who.Tenant != "" && g.deps.LastSeen != nil {
 		g.deps.LastSeen.Note(who.Tenant, who.Identity.Tier, req.head.Start, rec.Status == http.StatusTooManyRequests)

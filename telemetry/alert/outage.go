@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"sluice/internal/must"
@@ -20,6 +21,9 @@ const leftoverTime = 10 * time.Minute
 // maxPatternBytes bounds the JSON of a pattern, so that the alert fits a replicated entry.
 const maxPatternBytes = 100
 
+// failingHandshakes begins the cause of an outage whose requests never arrive.
+const failingHandshakes = "their TLS handshakes fail at the listener "
+
 // Customers are the details of an alert of the kind [Outage].
 type Customers struct {
 	Voters int `json:"voters"`  // the active customers that are usually answered
@@ -35,7 +39,7 @@ type Customers struct {
 func NewCustomers(census outage.Census, loaded time.Time) *Customers {
 	c := &Customers{Voters: census.Voters, CutOff: census.CutOff}
 	cause := census.Cause
-	service := clipped(map[string]string{"service": cause.Service})["service"]
+	service := cut(cause.Service, maxLabel)
 	switch {
 	case cause.Fate == outage.GaveUp && service == "":
 		c.Why, c.Status = "they give up waiting", "499"
@@ -43,12 +47,14 @@ func NewCustomers(census outage.Census, loaded time.Time) *Customers {
 		c.Why, c.Status = "they give up waiting for the service "+service, "499"
 	case cause.Fate == outage.Failed:
 		c.Why, c.Status = "the service "+service+" fails"+inBrackets(cause.Error), "5xx"
+	case cause.Fate == outage.Unconnected:
+		c.Why = failingHandshakes + cut(cause.Listener, maxLabel) + inBrackets(cause.Reason)
 	case cause.Fate == outage.Denied:
 		c.Status, c.Pattern = strconv.Itoa(cause.Status), fieldPattern("origin", "upstream")
 		c.Why = "the service " + service + ", not sluice, rejects them with " + c.Status
 	case cause.Fate == outage.Rejected && cause.Limit != "":
 		c.Status, c.Pattern = strconv.Itoa(cause.Status), fieldPattern("limit", cause.Limit)
-		limit := clipped(map[string]string{"limit": cause.Limit})["limit"]
+		limit := cut(cause.Limit, maxLabel)
 		c.Why = "sluice rejects them with " + c.Status + ", because the limit " + limit + " of all callers is used up"
 		if len(must.JSON(c.Pattern)) > maxPatternBytes {
 			c.Pattern = fieldPattern("origin", cause.Error)
@@ -97,7 +103,11 @@ func (a *Alert) aboutCustomers() string {
 
 // guide returns the guide of the alert's kind. That of an outage shows the requests with its commonest cause.
 func (a *Alert) guide() guide {
-	if c := a.Customers; c != nil && c.Status != "" {
+	c := a.Customers
+	if c != nil && strings.HasPrefix(c.Why, failingHandshakes) { // the access log has no line of them
+		return guide{page: "cluster", command: "sluice status"}
+	}
+	if c != nil && c.Status != "" {
 		filter := url.Values{"status": {c.Status}}
 		if c.Pattern != "" {
 			filter.Set("q", c.Pattern)

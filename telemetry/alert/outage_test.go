@@ -76,6 +76,10 @@ func TestAnOutageNamesItsCause(t *testing.T) {
 			": sluice rejects them with 429, because the limit route:/api/* of all callers is used up",
 			`--status 429 --grep '"limit":"route:/api/\*"'`,
 		},
+		{
+			outage.Cause{Fate: outage.Unconnected, Reason: "client_alert", Listener: ":443"},
+			": their TLS handshakes fail at the listener :443 (client_alert)", "sluice status",
+		},
 		{outage.Cause{Fate: 200}, "", "--status '>=400'"}, // of a later version
 		{outage.Cause{}, "", "--status '>=400'"},
 	} {
@@ -95,6 +99,7 @@ func TestTheLargestOutageFitsAReplicatedEntry(t *testing.T) {
 	causes := []outage.Cause{
 		{Fate: outage.Failed, Service: long, Error: "upstream-malformed"},
 		{Fate: outage.Denied, Service: long, Status: 401},
+		{Fate: outage.Unconnected, Listener: long, Reason: "client_certificate"},
 		{Fate: outage.Rejected, Status: 503, Error: "authorizer-unavailable", Reason: "keys_unavailable"},
 	}
 	for n := range 300 {

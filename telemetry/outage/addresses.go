@@ -21,7 +21,7 @@ type addresses struct {
 	secret []byte
 	mac    hash.Hash // with the secret as its key
 	buf    [sha256.Size]byte
-	byHash map[uint64]address
+	byHash map[uint64]place
 }
 
 // address has the last customers at one address. It is stored in this layout.
@@ -32,6 +32,12 @@ type address struct {
 	Other    uint32     // the last minute in which another customer was there; 0: none was
 }
 
+// place is an address, and what its last customer has last called over TLS.
+type place struct {
+	address
+	called called
+}
+
 func newAddresses() addresses {
 	secret := make([]byte, secretBytes)
 	rand.Read(secret) // never fails
@@ -39,7 +45,7 @@ func newAddresses() addresses {
 }
 
 func addressesWith(secret []byte) addresses {
-	return addresses{secret: secret, mac: hmac.New(sha256.New, secret), byHash: map[uint64]address{}}
+	return addresses{secret: secret, mac: hmac.New(sha256.New, secret), byHash: map[uint64]place{}}
 }
 
 func (t *addresses) hash(network [16]byte) uint64 {
@@ -48,31 +54,34 @@ func (t *addresses) hash(network [16]byte) uint64 {
 	return binary.BigEndian.Uint64(t.mac.Sum(t.buf[:0]))
 }
 
-// note records that a customer has been at an address.
-func (t *addresses) note(from source, now time.Time) {
+// note records that a customer has been at an address, and what it has called.
+func (t *addresses) note(from source, over TLS, now time.Time) {
 	h := t.hash(from.network)
 	a, seen := t.byHash[h]
 	switch {
 	case !seen:
-		makeRoom(t.byHash, maxAddresses, func(a address) uint32 { return a.Last })
+		makeRoom(t.byHash, maxAddresses, func(a place) uint32 { return a.Last })
 	case a.Customer != from.customer:
-		a.Other = a.Last
+		a.Other, a.called = a.Last, called{}
+	}
+	if over.isNamed() {
+		a.called = over.called()
 	}
 	a.Hash, a.Customer, a.Last = h, from.customer, minuteOf(now)
 	t.byHash[h] = a
 }
 
-// onlyCustomer returns the customer at an address, or 0 if the last day has seen none there or several.
-func (t *addresses) onlyCustomer(network [16]byte, now time.Time) customerID {
+// ofOnlyCustomer returns the entry of an address. It is zero if the last day has seen no customer there, or several.
+func (t *addresses) ofOnlyCustomer(network [16]byte, now time.Time) place {
 	a := t.byHash[t.hash(network)]
 	if !isWithinDay(a.Last, now) || isWithinDay(a.Other, now) {
-		return 0
+		return place{}
 	}
-	return a.Customer
+	return a
 }
 
 func (t *addresses) forget(now time.Time) {
-	maps.DeleteFunc(t.byHash, func(_ uint64, a address) bool { return !isWithinDay(a.Last, now) })
+	maps.DeleteFunc(t.byHash, func(_ uint64, a place) bool { return !isWithinDay(a.Last, now) })
 }
 
 func isWithinDay(minute uint32, now time.Time) bool { return minute+addressLifeMins > minuteOf(now) }

@@ -77,6 +77,9 @@ type Census struct {
 	Cause  Cause // the commonest one among these; zero if none is known
 }
 
+// isCutOff reports whether a customer with these requests in the window gets no answer.
+func (t tally) isCutOff() bool { return t.Unanswered >= t.Answered }
+
 // Query begins a count. isAlerted says that the alert is pending or fires.
 func (w *Watch) Query(now time.Time, isAlerted bool) *Query {
 	w.mu.Lock()
@@ -151,7 +154,7 @@ func (w *Watch) Count(q *Query, reports []*Report) Census {
 		w.active = append(w.active, id)
 		if w.votes[id].HasVote {
 			census.Voters++
-			if c.requests.Unanswered >= c.requests.Answered {
+			if c.requests.isCutOff() {
 				census.CutOff++
 				causes[c.cause]++
 			}
@@ -189,7 +192,7 @@ func commonest(customers map[Cause]int) (best Cause) {
 		order := cmp.Or(
 			cmp.Compare(n, customers[best]), cmp.Compare(c.Fate, best.Fate), cmp.Compare(best.Service, c.Service),
 			cmp.Compare(best.Status, c.Status), cmp.Compare(best.Error, c.Error), cmp.Compare(best.Reason, c.Reason),
-			cmp.Compare(best.Limit, c.Limit),
+			cmp.Compare(best.Limit, c.Limit), cmp.Compare(best.Listener, c.Listener),
 		)
 		if order > 0 {
 			best = c

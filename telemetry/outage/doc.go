@@ -2,8 +2,8 @@
 // rule are in docs/reference/alerts.md.
 //
 //	each node:        Observe ──► stripes ──► window (two minutes) ──► Report ──┐
-//	                                 └──► addresses                      ▲      │
-//	                                                                   Query    ▼
+//	                                 └──► addresses  ▲                   ▲      │
+//	                  ObserveHandshake ──────────────┘                 Query    ▼
 //	evaluating node:                                          votes ◄──────── Count ──► Census
 //
 // The evaluating node learns who has a vote. Its query takes the histories of the active customers to the other nodes,

@@ -16,10 +16,11 @@ type Fate uint8
 const (
 	Uncounted Fate = iota
 	Answered
-	GaveUp   // its client has waited, and then left
-	Failed   // the service has failed, or could not be reached
-	Rejected // the gateway has sent an error of its own
-	Denied   // the service has sent 401 or 403
+	GaveUp      // its client has waited, and then left
+	Failed      // the service has failed, or could not be reached
+	Rejected    // the gateway has sent an error of its own
+	Denied      // the service has sent 401 or 403
+	Unconnected // it was never sent, because one side has rejected the TLS handshake
 )
 
 // Cause says why a request is unanswered. Clients choose none of its texts.
@@ -28,14 +29,17 @@ type Cause struct {
 	Service string `json:"service,omitempty"` // for which the client has waited, or which has failed or denied
 	Status  int    `json:"status,omitempty"`  // of a rejection or a denial
 	Error   string `json:"error,omitempty"`   // the gateway's error code, if the response is not the service's
-	Reason  string `json:"reason,omitempty"`  // why a credential is wrong
+	Reason  string `json:"reason,omitempty"`  // why a credential is wrong, or a handshake has failed
 	Limit   string `json:"limit,omitempty"`   // the name of the limit of all callers that is used up
+
+	Listener string `json:"listener,omitempty"` // the address at which a handshake has failed
 }
 
 // Ending is a finished request that counts.
 type Ending struct {
 	Tenant, Subject string // verified; both are empty if the caller is unknown
 	Address         netip.Addr
+	TLS             TLS
 	Cause           // an answered request has only its Fate
 }
 
@@ -63,10 +67,10 @@ func (e *Ending) mayLackTenant() bool {
 	return e.Status == http.StatusForbidden && e.Tenant == "" && e.Subject != ""
 }
 
-// network returns the address, or for IPv6 its /64, within which a client moves freely.
-func (e *Ending) network() [16]byte {
-	a := e.Address.As16()
-	if !e.Address.Unmap().Is4() {
+// networkOf returns the address, or for IPv6 its /64, within which a client moves freely.
+func networkOf(address netip.Addr) [16]byte {
+	a := address.As16()
+	if !address.Unmap().Is4() {
 		clear(a[8:])
 	}
 	return a
@@ -92,6 +96,7 @@ type batch struct {
 	known, unknown map[source]tally
 	tenantless     map[source]tally // by subject: see [Ending.mayLackTenant]
 	causes         map[source]Cause // of the last unanswered request
+	tls            map[source]TLS   // of the first request of those in known, if it has a name
 }
 
 // maxSources bounds the sources in each map of a batch.
@@ -100,7 +105,7 @@ const maxSources = 8192
 func newBatch() batch {
 	return batch{
 		known: map[source]tally{}, unknown: map[source]tally{}, tenantless: map[source]tally{},
-		causes: map[source]Cause{},
+		causes: map[source]Cause{}, tls: map[source]TLS{},
 	}
 }
 
@@ -109,6 +114,7 @@ func (b *batch) clear() {
 	clear(b.unknown)
 	clear(b.tenantless)
 	clear(b.causes)
+	clear(b.tls)
 }
 
 // stripe has the requests that end on one processor.
@@ -120,23 +126,26 @@ type stripe struct {
 
 // Observe counts a request. It keeps neither the tenant's nor the subject's string.
 func (w *Watch) Observe(e *Ending) {
-	from := source{e.customer(), e.network()}
+	from := source{e.customer(), networkOf(e.Address)}
 	if e.Fate == Uncounted || (from.customer == 0 && e.Fate != Rejected) {
 		return
 	}
 	s := &w.stripes[w.ownStripe()]
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	tallies := s.current.known
+	tallies, isKnown := s.current.known, true
 	switch {
 	case from.customer == 0:
-		tallies = s.current.unknown
+		tallies, isKnown = s.current.unknown, false
 	case e.mayLackTenant():
-		tallies = s.current.tenantless
+		tallies, isKnown = s.current.tenantless, false
 	}
 	t, seen := tallies[from]
 	if !seen && len(tallies) >= maxSources {
 		return
+	}
+	if !seen && isKnown && e.TLS.isNamed() {
+		s.current.tls[from] = e.TLS
 	}
 	if e.Fate == Answered {
 		t.Answered++

@@ -43,6 +43,23 @@ func TestTheLastReleaseReadsAReport(t *testing.T) {
 	}
 }
 
+// TestTheLastReleaseReadsTheFile has the layout of the one list beside which this version stores more.
+func TestTheLastReleaseReadsTheFile(t *testing.T) {
+	s := newSite(1)
+	s.play(time.Minute, overTLS(api, tenants(4, answer))...)
+	var old struct {
+		Format    int `json:"format"`
+		Addresses packed[struct {
+			Hash, Customer uint64
+			Last, Other    uint32
+		}] `json:"addresses"`
+	}
+	err := json.Unmarshal(s.nodes[0].Encode(s.now), &old)
+	if err != nil || old.Format != 1 || len(old.Addresses) != 4 || old.Addresses[3].Last != minuteOf(s.now) {
+		t.Errorf("it reads %+v, %v", old, err)
+	}
+}
+
 func TestVotesAreLearntFromReportsOfTheLastRelease(t *testing.T) {
 	for failures, voters := range map[int]int{0: 1, 1: 1, 3: 0} {
 		old, evaluating := newSite(1), newWatch()

@@ -19,6 +19,7 @@ type state struct {
 	Format    int                    `json:"format"`
 	Secret    []byte                 `json:"secret"`
 	Addresses packed[address]        `json:"addresses,omitempty"`
+	Called    packed[called]         `json:"called,omitempty"` // for each of Addresses; 0.10.0 lacks it
 	Histories packed[history]        `json:"histories,omitempty"`
 	Step      int64                  `json:"step"`
 	Window    packed[storedActivity] `json:"window,omitempty"`
@@ -41,7 +42,11 @@ func (w *Watch) state(now time.Time) *state {
 	w.collectLocked(now)
 	s := &state{
 		Format: stateFormat, Secret: w.addresses.secret, Step: w.window.newest,
-		Addresses: slices.Collect(maps.Values(w.addresses.byHash)), Histories: slices.Collect(maps.Values(w.votes)),
+		Histories: slices.Collect(maps.Values(w.votes)),
+	}
+	for _, p := range w.addresses.byHash {
+		s.Addresses = append(s.Addresses, p.address)
+		s.Called = append(s.Called, p.called)
 	}
 	for id, a := range w.window.customers {
 		s.Window = append(s.Window, storedActivity{id, a.steps, s.Causes.number(a.cause)})
@@ -64,8 +69,12 @@ func (w *Watch) Restore(text []byte) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.addresses = addressesWith(s.Secret)
-	for _, a := range s.Addresses[:min(len(s.Addresses), maxAddresses)] {
-		w.addresses.byHash[a.Hash] = a
+	for i, a := range s.Addresses[:min(len(s.Addresses), maxAddresses)] {
+		p := place{address: a}
+		if i < len(s.Called) {
+			p.called = s.Called[i]
+		}
+		w.addresses.byHash[a.Hash] = p
 	}
 	w.votes = votes{}
 	w.votes.merge(s.Histories)

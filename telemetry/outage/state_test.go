@@ -40,7 +40,7 @@ func TestTheNextProcessKnowsVotesRequestsAndAddresses(t *testing.T) {
 
 func TestNodesHashAddressesDifferently(t *testing.T) {
 	e := tenants(1, answer)[0]
-	if a, b := newWatch(), newWatch(); a.addresses.hash(e.network()) == b.addresses.hash(e.network()) {
+	if a, b := newWatch(), newWatch(); a.addresses.hash(networkOf(e.Address)) == b.addresses.hash(networkOf(e.Address)) {
 		t.Error("two nodes have the same hash of an address")
 	}
 }

@@ -15,7 +15,7 @@ type Watch struct {
 	// does, so customers would get a vote who never have a clean minute.
 	firstMinute uint32
 
-	mu        sync.Mutex // guards the fields below; requests never take it
+	mu        sync.Mutex // guards the fields below; requests never take it, but rejected handshakes do
 	taken     []batch    // of each stripe; empty except during a collection
 	window    window
 	addresses addresses
@@ -50,18 +50,18 @@ func (w *Watch) collectLocked(now time.Time) {
 	w.window.advance(now)
 	for _, b := range w.taken { // first, because they may show that an address is shared
 		for from, t := range b.known {
-			w.addresses.note(from, now)
+			w.addresses.note(from, b.tls[from], now)
 			w.addLocked(from.customer, t, b.causes[from])
 		}
 	}
 	for _, b := range w.taken {
 		for from, t := range b.unknown {
-			w.addLocked(w.addresses.onlyCustomer(from.network, now), t, b.causes[from])
+			w.addLocked(w.addresses.ofOnlyCustomer(from.network, now).Customer, t, b.causes[from])
 		}
 		for from, t := range b.tenantless { // their addresses are not noted, or a tenant would share its own with its users
 			id := from.customer
 			if !w.votes[id].HasVote {
-				id = cmp.Or(w.addresses.onlyCustomer(from.network, now), id)
+				id = cmp.Or(w.addresses.ofOnlyCustomer(from.network, now).Customer, id)
 			}
 			w.addLocked(id, t, b.causes[from])
 		}

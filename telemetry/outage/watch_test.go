@@ -349,14 +349,14 @@ func TestTheCensusIsThatOfAListOfAllRequests(t *testing.T) {
 
 func TestObservingAllocatesNothing(t *testing.T) {
 	race.Skip(t)
-	w, e := New(noon, 1, func() int { return 0 }), tenants(1, hang)[0]
+	w, e := New(noon, 1, func() int { return 0 }), overTLS(api, tenants(1, hang))[0]
 	if n := testing.AllocsPerRun(100, func() { w.Observe(&e) }); n > 0 {
 		t.Errorf("%v allocations for each request", n)
 	}
 }
 
 func BenchmarkObserve(b *testing.B) {
-	w, requests := New(noon, 1, func() int { return 0 }), tenants(1000, answer)
+	w, requests := New(noon, 1, func() int { return 0 }), overTLS(api, tenants(1000, answer))
 	for i := 0; b.Loop(); i++ {
 		w.Observe(&requests[i%len(requests)])
 	}

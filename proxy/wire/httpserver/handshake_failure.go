@@ -44,6 +44,13 @@ func (f HandshakeFailure) String() string { return handshakeFailureNames[f] }
 // closes it when it rejects a certificate, but so does a browser whose page closes a WebSocket early.
 func (f HandshakeFailure) IsRejection() bool { return f >= ClientAlert }
 
+const noCertificateText = "tls: client didn't provide a certificate"
+
+// LacksCertificate reports whether the server has rejected the handshake because the client has sent no certificate.
+func (h *Handshake) LacksCertificate() bool {
+	return h.Failure == ClientCertificate && strings.HasPrefix(h.Err.Error(), noCertificateText)
+}
+
 // failureTexts has parts of the errors of crypto/tls, which has no types for most of them. Tests with real clients
 // notice when a text changes.
 var failureTexts = []struct {
@@ -57,7 +64,7 @@ var failureTexts = []struct {
 	{"tls: no cipher suite supported", NoCipher},
 	{"tls: no key exchanges supported", NoCipher},
 	{"tls: peer doesn't support any of the certificate's signature algorithms", NoCipher},
-	{"tls: client didn't provide a certificate", ClientCertificate},
+	{noCertificateText, ClientCertificate},
 	{"tls: failed to parse client certificate", ClientCertificate},
 	{"tls: invalid signature by the client certificate", ClientCertificate},
 }
