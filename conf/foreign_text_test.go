@@ -72,6 +72,8 @@ func TestAMisreadRouteIsRefusedOnlyWhenItLeavesSomethingOpen(t *testing.T) {
 		"{path: /, service: s}":                                                                            "warning.*write /*",
 		"{path: /admin/, service: s}" + open:                                                               "warning.*without this route's protection",
 		"{path: /items/, service: s}, {path: '/items/{id}', service: s}" + open:                            "",
+		"{path: /files/, methods: [POST], service: s, max_body: 100MiB}":                                   "",
+		"{path: /files/, service: s, max_body: 100MiB}":                                                    "warning.*write /files/*",
 		"{path: /, redirect: /docs}" + open:                                                                "",
 		"{path: /u, service: s, headers: {Accept: '*/*', X-A: '*', X-B: text/*}}" + open:                   "",
 	} {

@@ -196,7 +196,8 @@ func (v *validator) suspectPrefix(route string, rt *Route, index *routeIndex) (s
 	if !v.expanded(at) {
 		d.hint = "write " + stem + "/* for everything below"
 	}
-	onlyRouteOfService := rt.Service != "" && index.users[rt.Service] == 1
+	oneUpload := rt.IsForUploads() && len(rt.Methods) > 0 // such as POST /files/, which gets a service of its own
+	onlyRouteOfService := rt.Service != "" && index.users[rt.Service] == 1 && !oneUpload
 	return d, whole || onlyRouteOfService || index.moreOpen(rt, d.request) >= 0
 }
 
