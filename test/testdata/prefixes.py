@@ -1,6 +1,6 @@
 """Applications whose clients call them below a prefix."""
 
-from fastapi import FastAPI
+from fastapi import FastAPI, UploadFile
 
 
 def application(paths=("/items", "/health"), **settings):
@@ -21,3 +21,10 @@ mounted.mount("/api", application())
 # Its document looks like that of --root-path, but its operations really are below /api.
 document_outside = application(["/health", "/api/items"])
 document_outside.openapi = application(["/items"], servers=[{"url": "/api"}]).openapi
+
+with_upload = application()
+
+
+@with_upload.post("/files/")
+def upload(file: UploadFile):
+    return file.filename

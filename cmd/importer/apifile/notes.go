@@ -21,9 +21,10 @@ func notes(c *content, s *Service, r *routes) []string {
 	switch {
 	case s.Document == nil:
 		say("No OpenAPI document was read, so every body is limited to 1 MiB, and EVERY TENANT REACHES ADMIN PATHS " +
-			"that the service does not protect itself.")
+			"that the service does not protect itself. If you have a document, run init again with its URL or file.")
 	case c.Document == "":
-		say("The gateway cannot fetch this document, so it validates no requests. See openapi in the manual.")
+		say("The gateway cannot fetch this document, so it validates no requests. If the service serves it without a " +
+			"password, add openapi: {url: PATH, undocumented: pass} to the service.")
 	}
 	if len(r.health) > 0 {
 		say("Every path needs a token, except for GET %s.", r.paths(r.health))

@@ -16,18 +16,16 @@ var (
 	literalSegment = regexp.MustCompile(`^([\pL\pN_.~@-][\pL\pN_.~@:-]*)?$`)
 	wholeParameter = regexp.MustCompile(`^\{[^{}]*\}$`)
 	parameterName  = regexp.MustCompile(`\{([A-Za-z_]\w*)\}`)
+	// query matches the end by which some documents tell the operations of one path apart.
+	query = regexp.MustCompile(`[?#][^/]*$`)
 )
 
 // patternOf returns the pattern of a route for a path of a document. Every segment that is not a plain literal becomes
 // a parameter, so the pattern is safe to write, and matches at least what the path does. exact says that it matches no
 // more.
 func patternOf(template string) (pattern string, exact bool) {
-	written := template
-	if end := strings.IndexAny(template, "?#"); end >= 0 { // some documents tell operations apart in this way
-		template = template[:end]
-	}
-	segments := strings.Split(template, "/")
-	exact = true
+	exact = !query.MatchString(template)
+	segments := strings.Split(query.ReplaceAllString(template, ""), "/")
 	for i, segment := range segments {
 		if decoded := weburl.DecodePath(segment); literalSegment.MatchString(decoded) {
 			segments[i] = decoded
@@ -44,7 +42,7 @@ func patternOf(template string) (pattern string, exact bool) {
 	if strings.HasSuffix(joined, "/") && pattern != "/" {
 		pattern += "/"
 	}
-	return withUniqueNames(pattern), exact && pattern == joined && template == written
+	return withUniqueNames(pattern), exact && pattern == joined
 }
 
 // withUniqueNames numbers the parameters whose name a pattern has already.

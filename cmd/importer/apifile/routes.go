@@ -51,12 +51,13 @@ func newRoutes(root string, operations []operation, health []string) *routes {
 	for _, path := range health {
 		r.openHealthCheck(path)
 	}
-	offers := r.offers()
-	for _, narrow := range slices.Concat(r.uploads, offers) {
-		r.guardAdminPrefixes(narrow)
+	var offers []route
+	for _, i := range r.maybePublic() {
+		offers = append(offers, route{path: operations[i].pattern, method: operations[i].Method})
+		r.guardSecuredOperations(i)
 	}
-	for _, open := range offers {
-		r.guardSecuredOperations(open)
+	for _, narrow := range slices.Concat(r.uploads, offers, r.guards) {
+		r.guardAdminPrefixes(narrow)
 	}
 	for _, open := range offers {
 		r.add(&r.offered, open)
@@ -108,18 +109,18 @@ func (r *routes) openHealthCheck(path string) {
 	}
 }
 
-// offers returns the routes for operations that may be meant for everybody, such as webhooks. In a document without
-// any security, that could be said of all, so there are none.
-func (r *routes) offers() (offers []route) {
+// maybePublic returns the indexes of the operations that may be meant for everybody, such as webhooks. In a document
+// without any security, that could be said of all, so there are none.
+func (r *routes) maybePublic() (indexes []int) {
 	if !slices.ContainsFunc(r.operations, func(o operation) bool { return o.Secured }) {
 		return nil
 	}
-	for _, o := range r.operations {
+	for i, o := range r.operations {
 		if o.exact && !o.Secured && !o.TakesFile && !o.isHealthCheck() && !r.isAdmin(o.pattern) {
-			offers = append(offers, route{path: o.pattern, method: o.Method})
+			indexes = append(indexes, i)
 		}
 	}
-	return offers
+	return indexes
 }
 
 // guardAdminPrefixes keeps the paths closed that a route would take from an admin prefix, as /files/{name} takes
@@ -133,19 +134,20 @@ func (r *routes) guardAdminPrefixes(narrow route) {
 	}
 }
 
-// guardSecuredOperations keeps the operations closed that an open route would also match, as /users/{id} matches
-// /users/me.
-func (r *routes) guardSecuredOperations(open route) {
-	for _, o := range r.operations {
-		served := o.Method == open.method || o.Method == http.MethodHead && open.method == http.MethodGet
-		if !o.Secured || !served || !overlap(o.pattern, open.path) {
+// guardSecuredOperations keeps the operations closed that an open route for another one would also match, as
+// /users/{id} matches /users/me.
+func (r *routes) guardSecuredOperations(index int) {
+	open := r.operations[index]
+	for i, o := range r.operations {
+		served := o.Method == open.Method || o.Method == http.MethodHead && open.Method == http.MethodGet
+		if !o.Secured || !served || !overlap(o.pattern, open.pattern) {
 			continue
 		}
-		isWider := covers(o.pattern, open.path) && !covers(open.path, o.pattern)
-		if o.Method == open.method && isWider {
-			continue // the service takes /users/signup before /users/{id}, too
+		isWider := covers(o.pattern, open.pattern) && !covers(open.pattern, o.pattern)
+		if o.Method == open.Method && isWider && i > index {
+			continue // the service takes an earlier /users/signup before /users/{id}, too
 		}
-		both, _ := meet(o.pattern, open.path)
+		both, _ := meet(o.pattern, open.pattern)
 		r.add(&r.guards, route{path: both, method: o.Method})
 	}
 }

@@ -27,7 +27,7 @@ func parseToken(pasted string) (*auth.Unverified, error) {
 	parts := strings.Split(text, ".")
 	switch {
 	case text == "":
-		return nil, errors.New("there is no token on standard input. Paste an access token or pipe it in, or " + useFlags)
+		return nil, errors.New("there is no token on standard input. Paste one or pipe it in, or " + useFlags)
 	case len(text) > auth.MaxToken:
 		return nil, fmt.Errorf("the token is longer than the %d KiB that the gateway accepts. Give only the token, or "+
 			"let your provider put fewer claims into it", auth.MaxToken>>10)

@@ -60,8 +60,8 @@ func Write(issuer *Issuer, s *Service, o Options) (*Files, error) {
 	if err != nil {
 		return nil, err
 	}
-	main := "# The gateway on this machine. Production has its own sluice.yaml, which includes the same " + Name + ".\n" +
-		"include: " + Name + "\n" + local
+	main := "# The gateway on this machine. Production has its own sluice.yaml, which includes the same " +
+		Name + ".\ninclude: " + Name + "\n" + local
 	return &Files{API: api.Bytes(), Main: []byte(main), Notes: append(notes(c, s, r), warnings...)}, nil
 }
 

@@ -7,10 +7,13 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
 
+	"sluice/internal/issuer"
+	"sluice/internal/issuer/issuertest"
 	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/test/internal/cli"
@@ -103,6 +106,51 @@ func TestAfterInitAServiceIsReachedBelowItsPrefix(t *testing.T) {
 			}
 			for path := range strings.FieldsSeq(c.paths) {
 				client.Get(path).Want(http.StatusOK)
+			}
+		})
+	}
+}
+
+// TestAfterInitWithAnIssuerOnlyTenantsReachTheService covers the same prefixes, with the comments as settings.
+func TestAfterInitWithAnIssuerOnlyTenantsReachTheService(t *testing.T) {
+	t.Parallel()
+	provider := issuertest.Start(t, issuer.Options{})
+	token := testkit.Bearer(issuertest.Token(t, provider, issuer.Claims{Tenant: "acme"}))
+	for _, c := range []struct {
+		app, rootPath, document string
+		root                    string // for clients
+	}{
+		{app: "with_upload"},
+		{app: "with_upload", rootPath: "/api", root: "/api"},
+		{app: "with_root_path", root: "/api"},
+		{app: "mounted", rootPath: "/v1", document: "/api/openapi.json", root: "/v1/api"},
+		{app: "document_outside", root: "/api"},
+	} {
+		t.Run(c.app, func(t *testing.T) {
+			app := testkit.StartASGI(t, filepath.Join(testkit.Root(t), "test/testdata"), "prefixes:"+c.app,
+				"--root-path", c.rootPath)
+			dir := t.TempDir()
+			said, code := cli.Combined(t, "init", app.URL+c.document, "--config", filepath.Join(dir, "sluice.yaml"),
+				"--issuer", provider.URL(), "--audience", provider.Audience())
+			if code != 0 || strings.Contains(said, "Warning") {
+				t.Fatalf("exit %d: %s", code, said)
+			}
+			api := string(must.Get(os.ReadFile(filepath.Join(dir, "api.yaml"))))
+			config := regexp.MustCompile(`# (burst|capacity|validate):`).ReplaceAllString(api, "$1:") +
+				"listeners: [{address: \"{{.Listen}}\"}]\nadmin: {address: \"{{.Admin}}\"}\nnode: {data_dir: \"{{.Dir}}/data\"}\n"
+			g := testkit.StartGateway(t, config, nil)
+			client := g.Client(t)
+			client.Get(c.root + "/items").Want(http.StatusUnauthorized)
+			client.Get(c.root+"/items", token).Want(http.StatusOK)
+			if c.root != "" {
+				client.Get("/items", token).Want(http.StatusNotFound)
+			}
+			if c.app == "with_upload" {
+				awaitMetricLine(t, g, `sluice_openapi_operations{service="unqueued"} 3`)
+				client.Get(c.root + "/health").Want(http.StatusOK)
+				form := testkit.Body("multipart/form-data; boundary=b", []byte("--b\r\nContent-Disposition: form-data; "+
+					"name=\"file\"; filename=\"a.txt\"\r\n\r\n"+strings.Repeat("a", 3<<20)+"\r\n--b--\r\n"))
+				client.Post(c.root+"/files/", token, form).Want(http.StatusOK)
 			}
 		})
 	}

@@ -73,6 +73,10 @@ var suites = []suite{{
 	about: "No spelling of a request runs a handler of FastAPI, Django or Flask past the rules of its route.",
 	steps: []step{{dir: "test/generated/handlers"}},
 }, {
+	name: "init", minutes: 1, needs: []string{prebuilt},
+	about: "For any document and token, sluice init fails with a message, or opens only health checks.",
+	steps: []step{{dir: "test/generated/apifile"}},
+}, {
 	name: "shadow", minutes: 1, needs: []string{prebuilt},
 	about: "No customer notices a shadow limit, and it reports what it would reject.",
 	steps: []step{{dir: "test/generated/shadow"}},

@@ -1,0 +1,214 @@
+package apifile
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"sluice/cmd/importer/openapi"
+	"sluice/conf"
+	"sluice/internal/must"
+)
+
+const (
+	secured  = ` "security": [{"bearer": []}]`
+	optional = ` "security": [{}, {"bearer": []}]`
+	withFile = ` "requestBody": {"$ref": "#/components/requestBodies/Form"}`
+
+	components = `"components": {
+		"requestBodies": {"Form": {"content": {"multipart/form-data": {"schema": {"$ref": "#/components/schemas/Form"}}}}},
+		"schemas": {
+			"form": {},
+			"Form": {"properties": {"files": {"anyOf": [{"items": {"contentMediaType": "application/octet-stream"}}]}}},
+			"Circle": {"properties": {"format": {"type": "string"}, "next": {"$ref": "#/components/schemas/Circle"}}}}}`
+)
+
+// described returns a service whose document has operations such as `GET /a "security": []`, and further members.
+func described(t *testing.T, members string, operations ...string) *Service {
+	t.Helper()
+	var order []string
+	items := map[string][]string{}
+	for _, o := range operations {
+		method, rest, _ := strings.Cut(o, " ")
+		path, body, _ := strings.Cut(rest, " ")
+		if items[path] == nil {
+			order = append(order, path)
+		}
+		items[path] = append(items[path], fmt.Sprintf("%q: {%s}", strings.ToLower(method), body))
+	}
+	var paths []string
+	for _, path := range order {
+		paths = append(paths, fmt.Sprintf("%s: {%s}", must.Get(json.Marshal(path)), strings.Join(items[path], ", ")))
+	}
+	text := fmt.Sprintf(`{"openapi": "3.1.0", %s %s, "paths": {%s}}`, members, components, strings.Join(paths, ", "))
+	document, err := openapi.Describe("openapi.json", []byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &Service{Document: document}
+}
+
+func write(s *Service) (*Files, error) {
+	issuer := must.Get(NamedIssuer("https://acme.eu.auth0.com/", "api"))
+	return Write(issuer, s, Options{Path: Name, Compile: func(*conf.Document) conf.Problems { return nil }})
+}
+
+// summary returns the routes of the file for a service, such as "POST /files upload". A comment begins with #.
+func summary(t *testing.T, s *Service) string {
+	t.Helper()
+	files, err := write(s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var file struct {
+		Routes []struct {
+			Path, Service, Auth, Allow, Name string
+			Methods, Require                 []string
+		}
+	}
+	if err := yaml.Unmarshal([]byte(strings.ReplaceAll(string(files.API), "# - {", "- {name: '#', ")), &file); err != nil {
+		t.Fatal(err)
+	}
+	var routes []string
+	for _, r := range file.Routes {
+		words := slices.Concat([]string{r.Name}, r.Methods, []string{r.Path})
+		if r.Auth == "none" {
+			words = append(words, "open")
+		}
+		if r.Service == "unqueued" {
+			words = append(words, "upload")
+		}
+		if strings.Contains(r.Allow, "ADMIN_ORG") && slices.Equal(r.Require, []string{"platform:admin"}) {
+			words = append(words, "admin")
+		}
+		if !strings.HasSuffix(r.Path, "/your/webhook") {
+			routes = append(routes, strings.TrimSpace(strings.Join(words, " ")))
+		}
+	}
+	return strings.Join(routes, ", ")
+}
+
+func TestTheRoutesOfADocument(t *testing.T) {
+	form := func(schema string) string {
+		return ` "requestBody": {"content": {"multipart/form-data": {"schema": ` + schema + `}}}`
+	}
+	for _, c := range []struct {
+		name       string
+		operations []string
+		want       string // after /*
+	}{
+		{"health checks", []string{"GET /health", "GET /api/v1/utils/health-check/", "GET /api/healthz"},
+			"GET /health open, GET /api/v1/utils/health-check/ open, GET /api/healthz open"},
+		{"no health checks", []string{
+			"GET /status", "GET /patients/health", "GET /{id}/health", "POST /health", "GET /healthz", "GET /readyz",
+			`GET /v1/health "parameters": [{"in": "header", "name": "X-Tenant-ID"}]`,
+			`GET /v2/health "parameters": [{"in": "query", "name": "key", "required": true}]`,
+		}, ""},
+		{"a secured one", []string{"GET /health" + secured}, ""},
+		{"one behind another handler", []string{"GET /{slug}", "GET /health"}, ""},
+		{"HEAD of another handler", []string{"GET /health", "HEAD /{bucket}"}, "GET /health open, HEAD /health"},
+
+		{"admin paths", []string{"GET /admin/a" + secured, "GET /admin/b" + optional, "GET /orgs/{a}/Admin", "GET /administer"},
+			"/admin/* admin, /orgs/{a}/Admin/* admin, # GET /administer open"},
+		{"secured admin paths", []string{"GET /admin/a" + secured}, ""},
+		{"an admin's upload", []string{"POST /admin/import" + withFile}, "/admin/* admin, POST /admin/import upload admin"},
+		{"an upload beside admin paths", []string{"POST /{org}/admin/x", "POST /files/{file_path}" + withFile},
+			"/{org}/admin/* admin, POST /files/* upload, POST /files/admin/* admin"},
+
+		{"uploads", []string{
+			"POST /a" + form(`{"allOf": [{"properties": {"f": {"format": "binary"}}}]}`),
+			`PUT /b/{name}.png "requestBody": {"content": {"image/png": {}}}`,
+			"POST /c" + form(`{"$ref": "#/components/schemas/Circle"}`),
+		}, "POST /a upload, PUT /b/{name} upload"},
+
+		{"public operations", []string{
+			"POST /users/signup", "POST /users/{id}" + secured, "GET /users/me" + secured, "GET /users/{id}", "GET /a/{b}.json",
+		}, "# POST /users/signup open, # GET /users/{id} open, GET /users/me"},
+		{"foreign syntax", []string{"GET /${HOME}/admin", "GET /a'\"\n#/admin", "GET /b/%61dmin?c", "POST /{a}/{a}/*/:id" + withFile},
+			"/{HOME}/admin/* admin, /b/admin/* admin, POST /{a}/{a2}/{name}/{name2} upload"},
+	} {
+		want := strings.TrimSuffix("/*, "+c.want, ", ")
+		if got := summary(t, described(t, "", c.operations...)); got != want {
+			t.Errorf("%s:\n got %s\nwant %s", c.name, got, want)
+		}
+	}
+}
+
+func TestTheDocumentsSecurityAppliesUnlessAnOperationHasItsOwn(t *testing.T) {
+	s := described(t, secured+",", "GET /health", `GET /livez "security": []`, "GET /admin/a")
+	if got, want := summary(t, s), "/*, GET /livez open"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestAllRoutesAreBelowTheRootPath(t *testing.T) {
+	for _, c := range []struct{ server, strip, root, check string }{
+		{`"url": "/api/"`, "", "/api", "/api/healthz"},
+		{`"url": "/api"`, "/api", "/api", "/healthz"},
+		{`"url": "/v1/api"`, "/v1", "/v1/api", "/api/healthz"},
+		{`"url": "/"`, "/api", "/api", "/healthz"},
+		{`"url": "https://{host}/{v}", "variables": {"host": {"default": "a.example"}, "v": {"default": "v2"}}`, "", "/v2", "/v2/healthz"},
+	} {
+		s := described(t, `"servers": [{`+c.server+"}],", "GET /admin", "GET /healthz")
+		s.Strip = c.strip
+		if got, want := summary(t, s), fmt.Sprintf("%s/*, %[1]s/admin/* admin, GET %[1]s/healthz open", c.root); got != want {
+			t.Errorf("%+v: got %s, want %s", c, got, want)
+		}
+		if text := string(must.Get(write(s)).API); !strings.Contains(text, "health: {path: "+c.check+"}") {
+			t.Errorf("%+v: the wrong health check in\n%s", c, text)
+		}
+	}
+	for _, server := range []string{"/{version}", "/${HOME}", "/a/../b", "v1"} {
+		_, err := write(described(t, `"servers": [{"url": "`+server+`"}],`, "GET /admin"))
+		if err == nil || !strings.Contains(err.Error(), "not a plain path") {
+			t.Errorf("%s: %v", server, err)
+		}
+	}
+}
+
+func TestTheRunningServiceShowsItsHealthCheck(t *testing.T) {
+	data, page := Response{200, "application/json"}, Response{200, "text/html"}
+	for _, c := range []struct {
+		name           string
+		operation      string
+		health, others Response
+		open, checked  bool
+	}{
+		{"undocumented", "GET /items", data, Response{Status: 404}, true, true},
+		{"beside a front end", "GET /items", data, page, true, true},
+		{"only a front end", "GET /items", page, page, false, false},
+		{"a redirect to the login", "GET /items", Response{Status: 302}, Response{Status: 404}, false, false},
+		{"another handler", "GET /{slug}", data, Response{Status: 404}, false, false},
+		{"secured", "GET /health" + secured, data, Response{Status: 404}, false, false},
+		{"with a check of its own", "GET /health", Response{Status: 401}, Response{Status: 404}, true, false},
+	} {
+		s := described(t, "", c.operation)
+		s.Probe = func(path string) Response {
+			if path == "/health" {
+				return c.health
+			}
+			return c.others
+		}
+		open := strings.Contains(summary(t, s), "GET /health open")
+		checked := strings.Contains(string(must.Get(write(s)).API), "health: {path: /health}")
+		if open != c.open || checked != c.checked {
+			t.Errorf("%s: it is open: %t, and the gateway checks it: %t", c.name, open, checked)
+		}
+	}
+}
+
+func TestTheGatewayAvoidsThePortOfItsService(t *testing.T) {
+	for service, want := range map[string]string{
+		"http://127.0.0.1:8000": `listeners: [{address: "127.0.0.1:8080"}]`,
+		"http://localhost:8080": `listeners: [{address: "127.0.0.1:8081"}]`,
+		"http://127.0.0.1:9090": `admin: {address: "127.0.0.1:9091"}`,
+	} {
+		if text := string(must.Get(write(&Service{URL: service})).Main); !strings.Contains(text, want) {
+			t.Errorf("%s: want %s in\n%s", service, want, text)
+		}
+	}
+}

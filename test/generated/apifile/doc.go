@@ -1,0 +1,17 @@
+// Package apifile tests sluice init --token with generated OpenAPI documents and claims, of which some have the syntax
+// of YAML, CEL, variables or terminals.
+//
+// init must fail with a message and leave no file, or write files that pass sluice check without a warning about
+// routes. It must not fail for a case without such syntax. Neither api.yaml nor the output has the token, its subject
+// or its tenant, and the service gets no credential.
+//
+// The judge reads no route. It starts a gateway with the file, in front of a service that chooses its handlers as
+// FastAPI does, and looks at which handlers run:
+//
+//   - For a stranger, only health checks do.
+//   - For a customer, no admin's handler without security does, although the token has the admins' permission.
+//   - The token gets its tenant and the quota of its tier.
+//
+// The judge then uncomments all routes and settings. The file must still pass, and a stranger must reach no handler
+// with security, and none of an admin.
+package apifile
