@@ -59,25 +59,6 @@ func alertsList(a view[alert.View]) *cobra.Command {
 	return cmd
 }
 
-// printOutage prints the summary of a firing outage, for the top of a table about the nodes. These may all be well.
-func printOutage(cmd *cobra.Command, a api) {
-	if a.out.format != "table" {
-		return
-	}
-	alerts, err := listAll[alert.View](cmd.Context(), a.Target, "/api/v1/alerts?state=active")
-	if err != nil && statusOf(err) != http.StatusNotFound {
-		a.operator.warn("The alerts cannot be read, so an outage would not be shown: " + err.Error())
-	}
-	if i := slices.IndexFunc(alerts, func(v alert.View) bool { return v.Kind == alert.Outage }); i >= 0 {
-		v := &alerts[i]
-		prefix := "outage: "
-		if v.State == alert.Recovering {
-			prefix = "outage, recovering: "
-		}
-		fmt.Fprintf(cmd.OutOrStdout(), "%s%s\nnext: %s\n\n", prefix, noControls(v.Summary), noControls(v.Command))
-	}
-}
-
 func newNotice() *cobra.Command {
 	cmd := newCommand("notice", "Test the webhook that gets the notices for your customers")
 	cmd.Example = "  sluice tenant notice test"

@@ -20,8 +20,8 @@ func newStatus() *cobra.Command {
 	cmd := newCommand("status", "Show whether every node serves, and its problems")
 	cmd.Long = `status asks one node, which asks all other nodes of its cluster. It shows whether they are ready,
 since when, their version and configuration, and their problems. It also shows which nodes do not
-respond, and the warnings about the configuration in force. While the alert outage fires, its
-summary comes first.
+respond, and the warnings about the configuration in force. The alerts that page come first, each
+with the command to run next.
 
 With --verbose it also shows the cluster as that node sees it: members, clocks, gossip, and the
 term and allocation tables of limits. JSON is then an object, with the list under nodes.`
@@ -36,7 +36,7 @@ term and allocation tables of limits. JSON is then an object, with the list unde
 		if err != nil {
 			return err
 		}
-		printOutage(cmd, a.api)
+		printPages(cmd, a.api)
 		if !*verbose {
 			return a.printAll(cmd, nodes)
 		}
