@@ -136,8 +136,9 @@ func (s *topScreen) lines(v *topView) []string {
 	if n := len(v.Alerts); n > 0 {
 		lines = append(lines, s.listTitle(plural(n, "alert"), n, "alert list"))
 		for _, a := range v.Alerts[:min(n, maxListed)] {
-			text := fmt.Sprintf("%s  %s %s since %s", a.Summary, a.Rule, a.State, a.Since.Local().Format(time.TimeOnly))
-			lines = append(lines, s.paint(red, cut(singleLine(text), s.width)))
+			state := singleLine(fmt.Sprintf("%s %s since %s", a.Rule, a.State, a.Since.Local().Format(time.TimeOnly)))
+			summary := cut(singleLine(a.Summary), max(s.width-len(state)-2, s.width*2/3))
+			lines = append(lines, s.paint(red, cut(summary+"  "+state, s.width)))
 		}
 		lines = append(lines, "")
 	}

@@ -60,6 +60,11 @@ func amountOf(n, all int) string {
 // leadWithEnding begins the texts of an alert with an ending, because a pager shows only the first words. Its link then
 // leads to the requests with that ending.
 func (v *View) leadWithEnding(name string) {
+	if name == byService {
+		v.title = "The service returns 401"
+		v.Summary = "the service returns 401: " + v.Summary
+		return
+	}
 	i := slices.IndexFunc(endings, func(e ending) bool { return e.name == name })
 	if i < 0 {
 		return

@@ -97,7 +97,7 @@ func TestWhenACallerIsNamed(t *testing.T) {
 	}{
 		"errors in memory":  {ErrorRate, LogLines{Lines: lines(5), Sampled: true}, "of 5 failed requests until 00:00 UTC, all were for tenant acme"},
 		"sampled latency":   {P99, LogLines{Lines: lines(5), Sampled: true}, ""},
-		"a missing node":    {AuthFailures, LogLines{Lines: lines(5), Missing: true}, ""},
+		"a missing node":    {AuthFailures, LogLines{Lines: lines(5), Missing: true}, "of 5 rejected requests until 00:00 UTC, all got the 401 from sluice itself (all without a credential)"},
 		"a burst":           {ErrorRate, LogLines{Lines: lines(evidenceLines)}, ""},
 		"429 without a key": {LimitViolations, LogLines{Lines: lines(5)}, ""},
 	} {

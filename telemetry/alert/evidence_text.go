@@ -110,6 +110,9 @@ func (e *Evaluator) describeSenders(a *Alert, x excerpt) (found evidence) {
 		f.shares = append(shares, f.shares...)
 		found.Ending = usual
 	}
+	if a.Kind == AuthFailures || a.Kind == AuthRise {
+		f.shares, found.Ending = describe401s(x.requests)
+	}
 	if x.hasGaps {
 		found.Text = x.sentence(a, f)
 		return found

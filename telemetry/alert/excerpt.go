@@ -57,6 +57,7 @@ type loggedRequest struct {
 	Status          int     `json:"status"`
 	Origin          string  `json:"origin"`
 	Outcome         string  `json:"outcome"`
+	Error           string  `json:"error"`
 	Upstream        string  `json:"upstream"`
 	UpstreamAddress string  `json:"upstream_address"`
 	DurationMS      float64 `json:"duration_ms"`
