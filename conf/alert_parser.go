@@ -12,7 +12,7 @@ import (
 // ParseAlertRule reads the condition called name:
 //
 //	[KIND] [by route|tenant | of route|tenant NAME] [OP VALUE] [for TIME]
-//	       [until OP VALUE [for TIME]] [over TIME] [min N] [severity page|ticket|info]
+//	       [until OP VALUE [for TIME]] [over TIME] [min N] [widespread] [severity page|ticket|info]
 //
 // such as "> 5% for 2m", or "p99 of route /search > 1s for 5m until < 800ms". Without KIND, the name is the
 // kind. A name with spaces is in single quotes. The error says what is wrong, and what would be right.
@@ -238,6 +238,12 @@ func (p *alertParser) readOptions() {
 			r.Requests = n
 			if err != nil || n == 0 {
 				p.fail("write how many requests there have to be at least, such as min 20", "has %q after min", text)
+			}
+		case word == "widespread":
+			r.Widespread = true
+			if r.Kind != "error_rate" || r.By != "route" || r.Fire.Below {
+				p.fail(`leave it out, or write "error_rate by route > 5% for 2m widespread"`,
+					"has widespread, which is only for an upper bound of error_rate by route or of a route")
 			}
 		case word == "severity":
 			r.Severity = p.next()

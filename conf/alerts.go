@@ -21,6 +21,9 @@ type AlertRule struct {
 
 	Over     time.Duration // how far back requests count
 	Requests uint64        // with fewer requests in that time, the rule does not apply
+
+	// Widespread says that an alert of a route needs five failures, and more than those of one tenant.
+	Widespread bool
 }
 
 // AlertBound is a bound of a value, and how long the value has to be beyond it.
@@ -95,7 +98,7 @@ var alertKinds = map[string]alertKind{
 // DefaultAlertRules apply unless the configuration has rules with the same names.
 var DefaultAlertRules = map[string]string{
 	"outage":           "> 50% for 2m until < 25% for 2m severity page",
-	"error_rate":       "by route > 5% for 2m until < 2.5% for 2m severity page",
+	"error_rate":       "by route > 5% for 2m until < 2.5% for 2m widespread severity page",
 	"p99":              "by route > 5s for 5m until < 4s for 5m severity ticket",
 	"traffic_high":     "traffic > 300% for 10m until < 200% for 10m severity ticket",
 	"traffic_low":      "traffic < 25% for 10m until > 50% for 10m severity ticket",

@@ -21,6 +21,10 @@ func TestAlertRulesSayWhatTheirTextSays(t *testing.T) {
 			Kind: "p99", By: "route", Only: "/a b", Severity: "page", Over: 30 * time.Second, Requests: 5,
 			Fire: AlertBound{Equal: true, Value: 1.5, For: 90 * time.Second}, Clear: AlertBound{Below: true, Value: .8, For: 3 * m},
 		}},
+		{"pay", "error_rate of route /pay > 2% widespread min 50", AlertRule{
+			Kind: "error_rate", By: "route", Only: "/pay", Severity: "ticket", Over: m, Requests: 50, Share: true, Widespread: true,
+			Fire: AlertBound{Value: .02}, Clear: AlertBound{Below: true, Equal: true, Value: .02},
+		}},
 		{"auth_failures", "by tenant > 3/s", AlertRule{
 			Kind: "auth_failures", By: "tenant", Severity: "ticket", Over: m, Requests: 20,
 			Fire: AlertBound{Value: 3}, Clear: AlertBound{Below: true, Equal: true, Value: 3},
@@ -84,6 +88,10 @@ func TestInvalidAlertRulesAreRefusedWithAHint(t *testing.T) {
 		{"error_rate", "> 5% severity high", "page, ticket or info"},
 		{"error_rate", "> 5% over 1h30", "length of time"},
 		{"error_rate", "> 5% over 25h", "over 24h"},
+		{"error_rate", "> 5% widespread", "error_rate by route > 5% for 2m widespread"},
+		{"error_rate", "by tenant > 5% widespread", "has widespread"},
+		{"error_rate", "by route < 5% widespread", "has widespread"},
+		{"p99", "by route > 5s widespread", "has widespread"},
 		{"error_rate", "by host > 5%", "by route or by tenant"},
 		{"error_rate", "of route > 5%", "of which route"},
 		{"error_rate", "of route 'x > 5%", "quote"},

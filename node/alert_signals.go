@@ -75,7 +75,7 @@ func (a *alerts) localSignals(now time.Time, add func(kind string, value float64
 		switch {
 		case e.Kind != bans.Address:
 			add(alert.CredentialBanned, 1, map[string]string{"target": e.Target.String()})
-		case now.Sub(e.Since) < recentBans:
+		case now.Sub(e.Since) < alert.BansWindow:
 			banned++
 		}
 	}
@@ -133,9 +133,6 @@ func (a *alerts) outlierSignals(now time.Time, add func(kind string, value float
 		add(alert.AgentGuesses, o.Faults, map[string]string{"agent": o.Name})
 	}
 }
-
-// recentBans is how long a ban counts for the alert on many of them.
-const recentBans = 10 * time.Minute
 
 // counterWindow computes by how much counters rose within the last minute.
 type counterWindow struct {

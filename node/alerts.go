@@ -49,7 +49,8 @@ func newAlerts(a *app, doc *conf.Document) *alerts {
 	}
 	al.Evaluator = alert.New(alert.Options{
 		Replicated: alertState{a.replicated}, IsLeader: al.isLeader, Measure: al.measure, HourRate: al.hourRate,
-		SearchLog: al.searchLog, TenantName: a.tenancy.NameOf, Instances: al.instances, Node: doc.Node.Name, Log: a.log,
+		SearchLog: al.searchLog, TenantName: a.tenancy.NameOf, Instances: al.instances,
+		AdmitsVisitors: a.gateway.AdmitsVisitors, Node: doc.Node.Name, Log: a.log,
 	})
 	a.traffic.Signals, a.traffic.State = al.signals, a.localNode
 	al.apply(doc)

@@ -14,6 +14,7 @@ import (
 	"sluice/internal/memory"
 	"sluice/limiter"
 	"sluice/proxy/ban"
+	"sluice/proxy/caller"
 	"sluice/proxy/firewall"
 	"sluice/proxy/forward"
 	"sluice/proxy/mcp"
@@ -200,6 +201,19 @@ func (g *Gateway) RoutesInOrder() (*conf.Document, []int) {
 	doc.Services = snap.discoveredServices()
 	maps.Copy(doc.Services, snap.doc.Services)
 	return &doc, snap.router.Order("", "")
+}
+
+// AdmitsVisitors reports whether a route may serve requests that have a tenant only by their domain.
+func (g *Gateway) AdmitsVisitors(route string) bool {
+	if g.deps.Domains.Empty() {
+		return false
+	}
+	for rt := range g.live().allRoutes {
+		if rt.name == route {
+			return rt.access.Mode != caller.Required
+		}
+	}
+	return true
 }
 
 // Routes returns the paths of the current routes, by name.

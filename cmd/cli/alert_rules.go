@@ -19,7 +19,7 @@ func newAlertRule() *cobra.Command {
 alerts.rules of the configuration, and the default rule, until it is deleted. The condition off
 disables a rule.`
 	cmd.Example = `  sluice alert rule list
-  sluice alert rule set error_rate "by route > 2% for 2m until < 1% for 5m severity page" --reason "ticket 7"
+  sluice alert rule set error_rate "by route > 2% for 2m until < 1% for 5m widespread" --reason "ticket 7"
   sluice alert rule set traffic_low off --reason "nobody comes at night"`
 	a := view[alertRule]{newAPI(Group(cmd)), printAlertRulesWithReasons}
 	list := newCommand("list", "List the rules in force and their sources")

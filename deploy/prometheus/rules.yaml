@@ -70,6 +70,7 @@ groups:
         expr: |
           sum by (service, route) (sluice:api_requests:rate5m{class="5xx"}) / sum by (service, route) (sluice:api_requests:rate5m) > 0.05
             and sum by (service, route) (sluice:api_requests:increase5m) >= 20
+            and sum by (service, route) (sluice:api_requests:rate5m{class="5xx"}) * 300 >= 5
         for: 2m
         keep_firing_for: 2m
         labels: {severity: page, rule: error_rate}

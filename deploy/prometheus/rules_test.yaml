@@ -159,6 +159,17 @@ tests:
         alertname: SluiceLimitsLost
         exp_alerts: [{exp_labels: {severity: page, rule: limits_lost}, exp_annotations: {summary: "tenants get 429 for a whole window, because the counts of their quotas were lost: start the lost nodes if you can, then run sluice cluster loss lift", command: "sluice cluster loss lift", runbook_url: "docs/alerts.md#limits_lost"}}]
       - {eval_time: 12m, alertname: SluiceLimitsLost, exp_alerts: []}
+  # A tenth of the requests fail on both routes: four in five minutes, and six.
+  - interval: 30s
+    input_series:
+      - {series: 'sluice_requests_total{route="few",class="5xx"}', values: '0+0.4x30'}
+      - {series: 'sluice_requests_total{route="few",class="2xx"}', values: '0+3.6x30'}
+      - {series: 'sluice_requests_total{route="more",class="5xx"}', values: '0+0.6x30'}
+      - {series: 'sluice_requests_total{route="more",class="2xx"}', values: '0+5.4x30'}
+    promql_expr_test:
+      - expr: count by (route) (ALERTS{alertname="SluiceHighErrorRate"})
+        eval_time: 12m
+        exp_samples: [{labels: '{route="more"}', value: 1}]
   # The 503s of own_queue count as 4xx, so the command for 5xx leaves them out.
   - interval: 30s
     input_series:

@@ -10,12 +10,15 @@ import (
 // assignCauses sets the cause of each alert that another one explains, so that one failure leads to one
 // message. An alert of lower severity is not a cause, because it may have other receivers.
 func assignCauses(alerts map[string]*Alert, services map[string]string, m *Measurements) {
-	all := slices.DeleteFunc(slices.Collect(maps.Values(alerts)), func(a *Alert) bool { return a == nil })
+	all := slices.DeleteFunc(slices.Collect(maps.Values(alerts)), func(a *Alert) bool { return a == nil || a.isLeftover })
 	tenants := failingTenants(all, services)
 	confined := newConfinement(m, services)
 	explains := func(b, a *Alert) bool {
 		if !causes(b, a, services, tenants) {
 			return false
+		}
+		if b.subject() == "operation" && m.narrow.tickets[a.ID] {
+			return false // only this ticket names the tenant whose failures page nobody
 		}
 		if b.subject() == "tenant" && a.subject() == "operation" {
 			isLate := b.State == Pending && a.isFiring() && a.Seen.Sub(a.Fired) > time.Minute // it may never be sent
@@ -24,7 +27,7 @@ func assignCauses(alerts map[string]*Alert, services map[string]string, m *Measu
 		return true
 	}
 	for id, a := range alerts {
-		if a == nil {
+		if a == nil || a.isLeftover {
 			continue
 		}
 		cause := ""

@@ -7,8 +7,8 @@
 //	                                                 └─► List: admin API, sluice top
 //
 // One node of a cluster, the leader, asks all nodes for their measurements, evaluates each rule and writes
-// the results into the replicated state. There is no other state, so the next leader continues where the last
-// one stopped.
+// the results into the replicated state. So the next leader continues where the last one stopped. It only
+// does not know how long an alert that is held back has met its condition, and may send that one a "for" later.
 //
 // An alert is one rule on one set of labels, such as a route. In the diagram, "beyond" means that the value is beyond
 // the rule's threshold, and "for" and "clear.for" are the times for which a condition must hold:

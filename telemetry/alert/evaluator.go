@@ -58,6 +58,9 @@ type Options struct {
 	// Instances returns the number of instances that a service has. It may be nil.
 	Instances func(service string) int
 
+	// AdmitsVisitors reports whether a route may serve requests that have a tenant only by their domain. It may be nil.
+	AdmitsVisitors func(route string) bool
+
 	Node string           // this node's name, for receivers
 	Now  func() time.Time // Default: time.Now
 	Log  *slog.Logger
@@ -78,6 +81,7 @@ type Evaluator struct {
 	pasts           map[time.Duration]past // by Rule.Over
 	pastsFor        *Config                // whose rules chose the series in pasts
 	nextBaselineTry time.Time              // when to query an hour's traffic again
+	beyondSince     map[string]time.Time   // by id, of the alerts that met their condition at the last evaluation
 }
 
 // New returns an evaluator that does nothing before Run. All other methods need a configuration: see
@@ -141,6 +145,7 @@ func (e *Evaluator) evaluate(ctx context.Context, c *Config) {
 	e.addPasts(c, measured, now)
 	e.outliers.Store(newOutliers(measured.Signals))
 	known := decode[Alert](e.o.Replicated.All(alertKind))
+	measured.narrow = e.findNarrowFaults(c, measured, known)
 	next := map[string]*Alert{} // by id; nil: there is no alert any more
 	truncated := ""
 	for i := range c.Rules {
@@ -153,7 +158,7 @@ func (e *Evaluator) evaluate(ctx context.Context, c *Config) {
 			next[id] = was.end(now)
 		}
 	}
-	assignCauses(next, c.Services, measured)
+	e.holdBack(c, measured, known, next, now)
 	for id, a := range next {
 		e.write(id, known[id], a, now, c)
 	}

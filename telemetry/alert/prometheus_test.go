@@ -71,7 +71,8 @@ var prometheusRules = []prometheusRule{
 	{"outage", "SluiceOutage", "max(" + cutOffCustomers + " / " + votingCustomers + " BOUND\nand " + cutOffCustomers + " >= " + strconv.Itoa(leastCutOff) + ")",
 		"{{ $value | humanizePercentage }} of the customers that are usually answered get no answer", "", true},
 	{"error_rate", "SluiceHighErrorRate", "sum by (service, route) (" + apiRate + `{class="5xx"}) / sum by (service, route) (` + apiRate + ") BOUND\n" +
-		"and sum by (service, route) (" + apiCount + ") >= 20",
+		"and sum by (service, route) (" + apiCount + ") >= 20\n" +
+		"and sum by (service, route) (" + apiRate + `{class="5xx"}) * 300 >= ` + strconv.Itoa(leastFailures),
 		"route {{ $labels.route }} fails with 5xx for {{ $value | humanizePercentage }} of requests", "route", true},
 	{"tenant_errors", "SluiceTenantErrors", shareExpr("tenant, route", `sluice_tenant_route_requests_total{class="5xx"}`,
 		"sluice_tenant_route_requests_total", "sluice_tenant_route_requests_total"),

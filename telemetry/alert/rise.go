@@ -47,6 +47,9 @@ func (e *Evaluator) periods(c *Config, now time.Time) Periods {
 		if r.onRequests() {
 			periods.add(r.Over, r.seriesKinds())
 		}
+		if r.Widespread {
+			periods.add(r.Over, []series.Kind{series.TenantRoute})
+		}
 		if isRise(r.Kind) {
 			periods.add(r.long(), r.seriesKinds())
 			riseKinds = append(riseKinds, r.seriesKinds()...)
@@ -268,9 +271,4 @@ func (a *Alert) subject() string {
 		}
 	}
 	return "route"
-}
-
-// outlasts reports whether a is a rise that began before b ended, and whose long period still has requests of then.
-func (a *Alert) outlasts(b *Alert) bool {
-	return isRise(a.Kind) && b.State == Resolved && a.Began.Before(b.Ended) && a.Seen.Sub(b.Ended) < causeWithin
 }

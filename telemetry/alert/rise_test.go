@@ -15,7 +15,7 @@ import (
 	"sluice/telemetry/series"
 )
 
-// flow is the requests of one tenant to one route, which arrive at random.
+// flow is the requests of one tenant to one route, which arrive at random. Anonymous callers have the tenant "".
 type flow struct {
 	tenant, route, operation string
 	perMinute                float64
@@ -31,6 +31,9 @@ type platform struct {
 	store  *series.Store
 	flows  []*flow
 	sent   []string
+
+	signals []Signal
+	counted func(f *flow, served, failed uint64) // is told of the requests of each step; may be nil
 }
 
 func newPlatform(t *testing.T, seed uint64, flows ...*flow) *platform {
@@ -39,14 +42,24 @@ func newPlatform(t *testing.T, seed uint64, flows ...*flow) *platform {
 		Replicated: newRig(t).replicated, Now: func() time.Time { return p.now }, Log: slog.New(slog.DiscardHandler),
 		HourRate: func(context.Context, time.Time) (float64, bool) { return 0, false },
 		Measure: func(_ context.Context, periods Periods) *Measurements {
-			m := &Measurements{Reports: map[time.Duration]*series.Report{}}
+			m := &Measurements{Reports: map[time.Duration]*series.Report{}, Signals: p.signals}
 			for d, kinds := range periods {
 				m.Reports[d] = p.store.Past(p.now, d, 0, kinds...)
 			}
 			return m
 		},
 	})
-	c, _ := Compile(&conf.Document{Alerts: conf.Alerts{Repeat: conf.Duration(pastSpan), GroupWait: conf.Duration(10 * time.Second)}}, nil)
+	p.useRules(t, nil)
+	return p
+}
+
+// useRules configures the platform with a file that has these rules.
+func (p *platform) useRules(t *testing.T, rules map[string]string) {
+	file := conf.Alerts{Rules: rules, Repeat: conf.Duration(pastSpan), GroupWait: conf.Duration(10 * time.Second)}
+	c, invalid := Compile(&conf.Document{Alerts: file}, nil)
+	if len(invalid) > 0 {
+		t.Fatal(invalid)
+	}
 	c.Services = map[string]string{"api": "app", "invoices": "billing"}
 	c.Receivers = []*Receiver{newReceiver("ops", "info", conf.Duration(time.Hour), "ops", func(_ context.Context, n *Notification) error {
 		for _, a := range n.Alerts {
@@ -55,13 +68,20 @@ func newPlatform(t *testing.T, seed uint64, flows ...*flow) *platform {
 		return nil
 	})}
 	p.SetConfig(c)
-	return p
 }
 
 const simulatedStep = 20 * time.Second
 
 // expect lets time pass, and compares the notifications of that time.
 func (p *platform) expect(t *testing.T, d time.Duration, want ...string) {
+	t.Helper()
+	if sent := p.pass(t, d); !slices.Equal(sent, want) {
+		t.Errorf("notified of %q, want %q", sent, want)
+	}
+}
+
+// pass lets time pass, and returns the notifications of that time.
+func (p *platform) pass(t *testing.T, d time.Duration) []string {
 	t.Helper()
 	p.sent = nil
 	for range d / simulatedStep {
@@ -75,9 +95,7 @@ func (p *platform) expect(t *testing.T, d time.Duration, want ...string) {
 			t.Fatal(err)
 		}
 	}
-	if !slices.Equal(p.sent, want) {
-		t.Errorf("notified of %q, want %q", p.sent, want)
-	}
+	return p.sent
 }
 
 func (p *platform) request(f *flow) {
@@ -90,7 +108,13 @@ func (p *platform) request(f *flow) {
 		point.Classes[class]++
 		point.Latency[series.Index(time.Duration(float64(f.p95)*math.Exp(0.6*(p.random.NormFloat64()-1.645))))]++
 	}
-	keys := []series.Key{{Kind: series.Route, Name: f.route}, {Kind: series.TenantRoute, Name: series.Joined(f.tenant, f.route)}}
+	if p.counted != nil {
+		p.counted(f, point.Classes[series.Class2xx], point.Classes[series.Class5xx])
+	}
+	keys := []series.Key{{Kind: series.Route, Name: f.route}}
+	if f.tenant != "" {
+		keys = append(keys, series.Key{Kind: series.TenantRoute, Name: series.Joined(f.tenant, f.route)})
+	}
 	if f.operation != "" {
 		keys = append(keys, series.Key{Kind: series.Operation, Name: series.Joined("app", f.operation)})
 	}

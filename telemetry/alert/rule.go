@@ -150,6 +150,7 @@ type Measurements struct {
 	Partial bool                             // a node that is not known to be lost did not respond
 
 	Customers *Customers // nil: they were not counted
+	narrow    narrowFaults
 
 	// Minority is the name of the evaluating node if it reaches at most half of the members, else "".
 	Minority string
@@ -163,6 +164,7 @@ type Sample struct {
 	Covered time.Duration // by the requests that the value is of; 0: it is not of requests
 
 	Customers *Customers // of an outage
+	isNarrow  bool       // it begins no alert: see [narrowFaults]
 
 	ReportedBy string // see [Alert.ReportedBy]
 }
@@ -193,6 +195,9 @@ func (r *Rule) samples(l *Measurements, baselineRate float64) (samples []Sample)
 		if r.covers(k) {
 			add(p, labelsOf(k))
 		}
+	}
+	if r.Name == tenantErrors {
+		samples = slices.AppendSeq(samples, maps.Values(l.narrow.samples))
 	}
 	return samples
 }

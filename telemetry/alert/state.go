@@ -60,6 +60,9 @@ type Alert struct {
 	namesService bool            // its operation may also exist in another service
 	hasOwnQueues bool            // some 503s may have counted as 4xx
 	tenantName   string
+
+	// Not stored, and only for the evaluation that has returned the alert: see [Evaluator.holdBack].
+	isBeyond, isLeftover bool
 }
 
 // isFiring reports whether receivers regard the alert as firing.
@@ -76,7 +79,8 @@ func (r *Rule) next(was *Alert, labels map[string]string, s *Sample, now time.Ti
 	next.Kind = r.kindFor(labels)
 	next.Severity = r.Severity
 	next.Share = r.Share
-	beyond := s != nil && r.Fire.Matches(s.Value) && !s.Customers.areTooFew()
+	beyond := s != nil && r.Fire.Matches(s.Value) && !s.Customers.areTooFew() && !s.isNarrow
+	next.isBeyond = beyond
 	clear, clearFor := s == nil || r.Clear.Matches(s.Value), r.Clear.For
 	if !clear && s.Customers.areTooFew() && !r.Fire.Matches(s.Value) {
 		clear, clearFor = true, max(clearFor, leftoverTime)
@@ -161,8 +165,9 @@ func (r *Rule) evaluate(
 	for _, s := range samples {
 		id := identify(r.Name, s.Labels)
 		if _, seen := next[id]; seen {
-			continue // long labels that are equal after they were cut
+			continue // a tenant that has two samples, or long labels that are equal after they were cut
 		}
+		s.isNarrow = measured.narrow.routes[id]
 		if known[id] == nil && kept >= maxPerRule {
 			complete = false
 			continue

@@ -130,6 +130,10 @@ var suites = []suite{{
 		{dir: "test/e2e/commands", run: "AChangeChangesOnly"},
 	},
 }, {
+	name: "errors", minutes: 1,
+	about: "On sites with usual errors, error_rate pages as the reference says, or a ticket names the tenant.",
+	steps: []step{{dir: "telemetry/alert", run: "GeneratedFaults"}},
+}, {
 	name: "markup", minutes: 1,
 	about: "What a client wrote stays text in alerts, and their commands still work.",
 	steps: []step{{dir: "telemetry/alert", run: "StaysText|KeepsItsArguments"}},

@@ -57,7 +57,7 @@ const syntax = new RegExp([
   /^(?:by +(?<by>\S+)|of +(?<of>\S+) +(?:'(?<quoted>[^']+)'|(?<name>\S+)))? */,
   /(?:(?<op>[<>]=?) *(?<value>\S+))? *(?:for +(?<wait>\S+))? */,
   /(?:until +(?<endOp>[<>]=?) *(?<endValue>\S+) *(?:for +(?<endWait>\S+))?)?/,
-  /(?<options>(?: *(?:over|min|severity) +\S+)*)$/,
+  /(?<options>(?: *(?:widespread|(?:over|min|severity) +\S+))*)$/,
 ].map((part) => part.source).join(""));
 
 /** Spells out the units of a value: 1h30m is 1 hour 30 minutes, and 10/s is 10 a second. */
@@ -98,6 +98,7 @@ export function sentencesOf(kind: string, condition: string): { fires: string; m
     endOp && endValue && `The alert ends when the value is ${bound(endOp, endValue)}${lasting(endWait)}.`,
     over && `It is measured over ${spelled(over)}.`,
     least && `It needs at least ${least} ${least === "1" ? "request" : "requests"}.`,
+    options.includes("widespread") && "It needs five failures, and one tenant's failures raise a ticket instead if others are served.",
   ];
   return { fires: `${capital(beyond)}${lasting(wait)}.`, more: more.filter(Boolean).join(" ") };
 }

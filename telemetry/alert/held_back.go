@@ -1,0 +1,68 @@
+package alert
+
+import (
+	"slices"
+	"time"
+)
+
+// holdBack sets the causes of the next alerts. An alert whose cause has gone stays held back unless it would fire by
+// itself now. After a repair, it may be recovering, or a few usual errors may keep it above its clear threshold, and
+// receivers would take it for a new fault.
+func (e *Evaluator) holdBack(c *Config, m *Measurements, known, next map[string]*Alert, now time.Time) {
+	e.beyondSince = beyondSince(e.beyondSince, next, now)
+	wouldFire := func(a *Alert) bool {
+		i := slices.IndexFunc(c.Rules, func(r Rule) bool { return r.Name == a.Rule })
+		return a.isBeyond && now.Sub(e.beyondSince[a.ID]) >= c.Rules[i].Fire.For
+	}
+	// Nobody is notified of such a leftover, so it must not explain other alerts. These may then be leftovers, too.
+	for hasNewLeftovers := true; hasNewLeftovers; {
+		assignCauses(next, c.Services, m)
+		hasNewLeftovers = false
+		for id, was := range known {
+			a := next[id]
+			wasHeldBack := was.isFiring() && was.Cause != ""
+			if wasHeldBack && a != nil && a.isFiring() && a.Cause == "" && !wouldFire(a) {
+				leftover := *a
+				leftover.Cause, leftover.isLeftover = was.Cause, true
+				next[id] = &leftover
+				hasNewLeftovers = true
+			}
+		}
+	}
+}
+
+// beyondSince returns since when each alert has met its condition at every evaluation. before is the last result.
+func beyondSince(before map[string]time.Time, alerts map[string]*Alert, now time.Time) map[string]time.Time {
+	times := map[string]time.Time{}
+	for id, a := range alerts {
+		if a == nil || !a.isBeyond {
+			continue
+		}
+		since, ok := before[id]
+		if !ok {
+			since = now
+		}
+		times[id] = since
+	}
+	return times
+}
+
+// BansWindow is how far back the signal [Bans] counts.
+const BansWindow = 10 * time.Minute
+
+// outlasts reports whether b has ended, but the value of a still has events from the time of b.
+func (a *Alert) outlasts(b *Alert) bool {
+	if b.State != Resolved {
+		return false
+	}
+	sinceEnd := a.Seen.Sub(b.Ended)
+	switch {
+	case isRise(a.Kind): // in its long period
+		return a.Began.Before(b.Ended) && sinceEnd < causeWithin
+	case !a.isFiring() || a.Cause != b.Rule:
+		return false
+	case a.Kind == Bans:
+		return sinceEnd < BansWindow
+	}
+	return sinceEnd < min(time.Duration(a.Seconds)*time.Second, causeWithin)
+}

@@ -1,0 +1,72 @@
+package alert
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// After the repair, the usual errors of small tenants keep their alerts open for longer than that of the route.
+func TestNothingThatWasHeldBackIsSentAfterTheRepair(t *testing.T) {
+	for seed := range uint64(5) {
+		p := newPlatform(t, seed)
+		p.useRules(t, map[string]string{ErrorRise: "off"})
+		for i := range 20 {
+			p.flows = append(p.flows, &flow{fmt.Sprint("t", i), "api", "GET /x", 40, time.Millisecond, .3})
+		}
+		p.expect(t, 6*time.Minute, "firing error_rate route=api")
+		for _, f := range p.flows {
+			f.failing = .01
+		}
+		p.expect(t, 20*time.Minute, "resolved error_rate route=api")
+	}
+}
+
+func TestAFaultThatOutlivesItsCauseIsSent(t *testing.T) {
+	small, large := &flow{"small", "api", "", 60, time.Millisecond, 1}, &flow{"large", "api", "", 6000, time.Millisecond, 1}
+	p := newPlatform(t, 1, small, large)
+	p.expect(t, 6*time.Minute, "firing error_rate route=api")
+	large.failing = .001
+	p.expect(t, 6*time.Minute, "resolved error_rate route=api", "firing tenant_errors route=api, tenant=small")
+}
+
+// The route stays between its thresholds, so its own alert is never sent.
+func TestAnAlertThatStaysHeldBackHoldsNoOtherBack(t *testing.T) {
+	small, large := &flow{"small", "api", "", 200, time.Millisecond, 1}, &flow{"large", "api", "", 6000, time.Millisecond, 1}
+	p := newPlatform(t, 1, small, large)
+	p.signals = []Signal{{UpstreamDown, map[string]string{"service": "app"}, 1}}
+	p.expect(t, 6*time.Minute, "firing upstream_down service=app")
+	p.signals, large.failing = nil, 0
+	p.expect(t, 10*time.Minute, "resolved upstream_down service=app", "firing tenant_errors route=api, tenant=small")
+
+	large.failing = .2
+	if sent := p.pass(t, 4*time.Minute); !slices.Contains(sent, "firing error_rate route=api") {
+		t.Errorf("a new fault of the route has sent only %q", sent)
+	}
+}
+
+func TestAnAlertIsNotSentForWhatItsWindowStillHas(t *testing.T) {
+	t.Run("requests", func(t *testing.T) {
+		all := &flow{"acme", "api", "", 300, time.Millisecond, 1}
+		p := newPlatform(t, 1, all)
+		p.useRules(t, map[string]string{ErrorRate: "by route > 5% for 2m over 5m"})
+		p.signals = []Signal{{UpstreamDown, map[string]string{"service": "app"}, 1}}
+		p.expect(t, 6*time.Minute, "firing upstream_down service=app")
+		p.signals, all.failing = nil, 0
+		p.expect(t, 20*time.Minute, "resolved upstream_down service=app")
+	})
+	t.Run("bans", func(t *testing.T) {
+		p := newPlatform(t, 1)
+		p.signals = []Signal{{Kind: Bans, Value: 50}, {Kind: Attacks, Value: 500}}
+		p.expect(t, 3*time.Minute, "firing attacks ")
+		p.signals = p.signals[:1]
+		sent := p.pass(t, 9*time.Minute)
+		p.signals = nil
+		sent = append(sent, p.pass(t, 10*time.Minute)...)
+		if !slices.Equal(sent, []string{"resolved attacks "}) {
+			t.Errorf("after the attack: %s", strings.Join(sent, "; "))
+		}
+	})
+}
