@@ -24,6 +24,7 @@ func (g *Gateway) begin(l *listenerHandler, w http.ResponseWriter, r *http.Reque
 	req.snapshot, req.cors = snap, snap.cors
 	req.listener = snap.listeners[l.address]
 	req.protocol = plainHTTP{req}
+	req.tls = r.TLS
 
 	head, rec := &req.head, &req.record
 	head.Open(w, r, time.Now())
@@ -95,7 +96,7 @@ func (g *Gateway) finish(req *request) {
 	if g.deps.Detector != nil {
 		req.observation = req.bans.Observation(&req.listener.proxies, req.decision)
 	}
-	req.fate, req.tls = req.findFate(), req.head.HTTP.TLS
+	req.fate = req.findFate()
 	req.endCapture()
 	if who.Tenant != "" && g.deps.LastSeen != nil {
 		g.deps.LastSeen.Note(who.Tenant, who.Identity.Tier, req.head.Start, rec.Status == http.StatusTooManyRequests)

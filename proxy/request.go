@@ -70,7 +70,7 @@ type request struct {
 	observation detector.Observation // of a finished request
 	observed    bool                 // the detector has it
 	fate        outage.Fate          // of a finished request
-	tls         *tls.ConnectionState // of a finished request's connection; nil: it has no TLS
+	tls         *tls.ConnectionState // of its connection, also after the head is detached; nil: it has no TLS
 	inBacklog   bool
 	dry         bool // it is of a [DryRun]
 
