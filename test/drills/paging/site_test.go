@@ -1,7 +1,10 @@
 package paging
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -9,7 +12,9 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -18,22 +23,25 @@ import (
 	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/internal/wait"
+	"sluice/test/internal/cli"
 	"sluice/test/internal/issuers"
 )
 
 // config has the default rules, except for those about the machine.
 const config = `
 node: {name: "{{.Name}}", data_dir: "{{.Dir}}/data"}
-listeners: [{address: "{{.Listen}}"}]
+listeners:
+  - address: "{{.Listen}}"
+    {{with .TLS}}tls: {certificates: [{cert: "{{.Cert}}", key: "{{.Key}}"}]}{{end}}
 admin: {address: "{{.Admin}}", token: operator-0123456789abcdef}
 logs: {access: {file: "{{.Dir}}/access.log"}}
 {{if .Peers}}cluster: {bind: "{{.Gossip}}", join: [{{.Peers}}], secret: "{{.Secret}}"}{{end}}
 auth: {issuers: [{issuer: "{{.Issuer}}", audience: "{{.Audience}}"}]}
-tiers: {standard: {requests: 10000, per: 1h}}
+tiers: {standard: {requests: 100000, per: 1h}}
 limits: {default_tier: standard}
 services:
   orders: {upstreams: ["{{.Service}}"], health: {path: /health}{{if .Slots}}, capacity: {per_tenant: 4, wait: 1m}{{end}}}
-routes: [{path: /api/*, service: orders}]
+routes: [{name: api, path: /api/*, service: orders{{with .Limit}}, limit: {{.}}{{end}}}]
 alerts: {webhooks: [{url: "{{.Hook}}"}], rules: {disk: "off", memory: "off"}}
 `
 
@@ -43,7 +51,9 @@ type site struct {
 	nodes   []*testkit.Gateway
 	service *testkit.Service
 	issuer  *issuer.Issuer
-	event   time.Time // when the usual day ends
+	roots   *x509.CertPool       // that clients trust; nil: the gateways have no TLS
+	event   time.Time            // when the usual day ends
+	wrong   testkit.Certificates // for another name
 	clients sync.WaitGroup
 
 	mu    sync.Mutex // guards pages
@@ -54,22 +64,62 @@ type site struct {
 type page struct {
 	Status, Severity, Rule, Summary, Node string
 	After                                 time.Duration // since the event
+	Alerts                                []struct{ Command string }
 }
 
-func startSite(t *testing.T, nodes int, hasSlots bool) *site {
+// layout says which gateways a site has.
+type layout struct {
+	nodes    int
+	released int // the number of the node that runs 0.10.0, where 1 is the one that evaluates; 0: none
+	hasSlots bool
+	hasTLS   bool
+}
+
+// serverName is the name that customers call over TLS.
+const serverName = "api.example"
+
+func startSite(t *testing.T, l layout) *site {
 	service := testkit.StartASGI(t, "testdata", "service:app", "--timeout-graceful-shutdown", "1") // handlers may hang
 	s := &site{t: t, service: service, issuer: issuers.Start(t)}
 	hook := httptest.NewServer(s)
 	t.Cleanup(hook.Close)
-	s.nodes = testkit.StartCluster(t, testkit.ClusterOptions{Nodes: nodes, Config: config, Vars: map[string]any{
-		"Hook": hook.URL, "Service": s.service.URL, "Slots": hasSlots,
+	vars := map[string]any{
+		"Hook": hook.URL, "Service": s.service.URL, "Slots": l.hasSlots, "TLS": nil, "Limit": "",
 		"Issuer": s.issuer.URL(), "Audience": issuers.Audience,
-	}}).Nodes
+	}
+	if l.hasTLS {
+		s.roots = x509.NewCertPool()
+		vars["TLS"] = s.certificate(serverName)
+		s.wrong = s.certificate("www.example")
+	}
+	c := testkit.NewCluster(t, testkit.ClusterOptions{Nodes: l.nodes, Config: config, Vars: vars})
+	if l.released > 0 {
+		c.Nodes[l.released-1].Command.Path = testkit.Released(t, testkit.Release010)
+	}
+	c.Start()
+	s.nodes = c.Nodes
 	s.mu.Lock()
 	s.event = time.Now().Add(usualDay)
 	s.mu.Unlock()
 	t.Cleanup(s.clients.Wait)
 	return s
+}
+
+// certificate returns one for a name, whose CA the clients trust.
+func (s *site) certificate(name string) testkit.Certificates {
+	files := testkit.WriteCertificates(s.t, s.t.TempDir(), name)
+	s.roots.AppendCertsFromPEM(must.Get(os.ReadFile(files.CA)))
+	return files
+}
+
+// edit sets a variable of the configuration, and reloads each node.
+func (s *site) edit(name string, value any) {
+	for _, g := range s.nodes {
+		g.WriteConfig(s.t, config, map[string]any{name: value})
+		if output, code := cli.Combined(s.t, "reload", "--config", g.Config); code != 0 {
+			s.t.Fatalf("%s has not reloaded: %s", g.Name, output)
+		}
+	}
 }
 
 func (s *site) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
@@ -105,6 +155,7 @@ type flow struct {
 	from, until    time.Duration // relative to the event
 	ttl            time.Duration // of the token; 0: longer than the scenario
 	token          string        // in place of the tenant's
+	name           string        // in place of serverName
 }
 
 func (s *site) send(f flow) {
@@ -118,9 +169,10 @@ func (s *site) send(f flow) {
 			token = issuers.Token(s.t, s.issuer, claims)
 		}
 		dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 1, 0, byte(1+n))}}
-		client := &http.Client{
-			Timeout: f.patience, Transport: &http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true},
-		}
+		client := &http.Client{Timeout: f.patience, Transport: &http.Transport{
+			DialContext: dialer.DialContext, DisableKeepAlives: true,
+			TLSClientConfig: &tls.Config{RootCAs: s.roots, ServerName: cmp.Or(f.name, serverName)},
+		}}
 		random := rand.New(rand.NewPCG(uint64(n), uint64(f.every)))
 		ctx, cancel := context.WithDeadline(s.t.Context(), s.event.Add(f.until))
 		s.clients.Go(func() {
@@ -128,6 +180,9 @@ func (s *site) send(f flow) {
 			s.at(f.from)
 			for wait.Sleep(ctx, time.Duration(random.ExpFloat64()*float64(f.every))) == nil {
 				url := s.nodes[random.IntN(len(s.nodes))].URL + f.path
+				if s.roots != nil {
+					url = strings.Replace(url, "http:", "https:", 1)
+				}
 				s.clients.Go(func() { call(s.t.Context(), client, url, token) })
 			}
 		})

@@ -1,11 +1,14 @@
-"""A service whose handlers can be made to hang or to fail, while its health check passes."""
+"""A service that always has some errors. Its handlers can be made to hang or to fail, while its health check passes."""
 
 import asyncio
+import itertools
 
 from fastapi import FastAPI, HTTPException
 
 app = FastAPI()
 state = {"fault": "none"}
+calls = itertools.count(1)
+usual_errors = {0: 500, 70: 404, 140: 422}  # by the number of the call, modulo 200
 
 
 async def hang() -> None:
@@ -28,7 +31,16 @@ async def items() -> list[int]:
         await hang()
     if state["fault"] == "fail":
         raise HTTPException(500)
+    if state["fault"] == "deny":
+        raise HTTPException(401)
+    if status := usual_errors.get(next(calls) % 200):
+        raise HTTPException(status)
     return [1, 2, 3]
+
+
+@app.get("/api/secret")
+async def secret() -> None:
+    raise HTTPException(403)
 
 
 @app.get("/api/poll")
