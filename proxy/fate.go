@@ -12,8 +12,8 @@ import (
 	"sluice/telemetry/outage"
 )
 
-// This file decides whether a request was answered, by the second point of the alert rule outage in
-// docs/reference/alerts.md.
+// This file decides whether a request was answered, for the alert rule outage. docs/reference/alerts.md has the rules,
+// under "Endings that count".
 
 // leastWait is how long a client must have waited before its leaving counts. One that leaves earlier has changed its
 // mind.

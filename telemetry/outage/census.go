@@ -22,7 +22,7 @@ type Query struct {
 // Report has the active customers of one node.
 type Report struct {
 	Customers packed[entry]   `json:"customers,omitempty"`
-	InMinute  packed[tally]   `json:"in_minute,omitempty"` // for each of Customers, in the query's minute; 0.10.0 lacks it
+	InMinute  packed[tally]   `json:"in_minute,omitempty"` // see [Report.inMinute]
 	Causes    []Cause         `json:"causes,omitempty"`
 	Histories packed[history] `json:"histories,omitempty"` // that the query lacks, or has shorter
 }

@@ -12,6 +12,7 @@
 // # Invariants
 //
 //  1. Observe takes only the lock of its processor's stripe, and allocates nothing once that has grown.
+//     ObserveHandshake takes the lock of the watch, and keeps nothing of a stranger.
 //  2. Queries and reports grow only with the active customers, and fit into one message between nodes.
 //  3. Each table has a bound. Beyond it, the census is of a sample of the customers.
 //  4. An address leaves the stripes only as a hash with this node's secret, and is never sent to another node.

@@ -34,7 +34,7 @@ func (t *TLS) called() called {
 }
 
 // isRetriedBy reports whether a handshake is an attempt to make the same call again. Any web page can make its
-// visitors fail other handshakes: for a name that has no certificate, at another port, or without their own certificate.
+// visitors fail other handshakes: for a name that is not served, at another port, or without their certificate.
 func (c called) isRetriedBy(handshake called) bool {
 	return handshake.Name == c.Name && (handshake.HasCertificate || !c.HasCertificate)
 }

@@ -58,7 +58,8 @@ func (w *Watch) collectLocked(now time.Time) {
 		for from, t := range b.unknown {
 			w.addLocked(w.addresses.ofOnlyCustomer(from.network, now).Customer, t, b.causes[from])
 		}
-		for from, t := range b.tenantless { // their addresses are not noted, or a tenant would share its own with its users
+		// The addresses of these are not noted, or a tenant would seem to share its address with its own users.
+		for from, t := range b.tenantless {
 			id := from.customer
 			if !w.votes[id].HasVote {
 				id = cmp.Or(w.addresses.ofOnlyCustomer(from.network, now).Customer, id)
