@@ -19,7 +19,8 @@ import (
 // mind.
 const leastWait = 1500 * time.Millisecond
 
-// findFate returns what has become of a finished request, whose head is not yet detached.
+// findFate returns what has become of a finished request. It reads the head only after an error, because a tunnel has
+// dropped its own.
 func (req *request) findFate() outage.Fate {
 	rec := &req.record
 	isExcused := rec.Outcome == telemetry.OutcomeOwnQueue || rec.Outcome == telemetry.OutcomeStopped ||
