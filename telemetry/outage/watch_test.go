@@ -216,6 +216,13 @@ func TestOneAccountNeitherRaisesNorHidesAnOutage(t *testing.T) {
 	}
 }
 
+func TestARequestNeverSpoilsTheMinuteBeforeIt(t *testing.T) {
+	s := newSite(1)
+	s.play(50*time.Second, tenants(1, answer)...)
+	s.now = s.now.Add(700 * time.Millisecond)
+	want(t, "just after the minute", s.play(2*step, busy(9, 9)...), Census{1, 1, failure})
+}
+
 func TestTheRestOfTheMinuteOfAStartGivesNoVote(t *testing.T) {
 	s := &site{now: noon.Add(40 * time.Second)}
 	s.nodes = []*Watch{New(s.now, 1, func() int { return 0 })}

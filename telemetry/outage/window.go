@@ -31,7 +31,7 @@ func minuteOf(now time.Time) uint32 { return uint32(now.Unix() / 60) }
 
 // advance drops the steps that are over two minutes old. It waits for a clock that was set back by less than that.
 func (w *window) advance(now time.Time) {
-	to := (now.Unix()-1)/int64(step/time.Second) + 1
+	to := (now.UnixNano()-1)/int64(step) + 1
 	passed := to - w.newest
 	switch {
 	case passed >= steps || passed <= -steps:
