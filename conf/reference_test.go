@@ -60,6 +60,9 @@ func TestManualExamplesLoad(t *testing.T) {
 			if example == "" {
 				continue
 			}
+			if strings.HasSuffix(page, "guides/kubernetes.md") { // the chart adds this section
+				example += `cluster: {secret: "${SLUICE_GOSSIP_KEY}"}` + "\n"
+			}
 			d, ps := Parse("example.yaml", []byte(example), exampleEnv)
 			if d == nil {
 				t.Errorf("%s: %v", page, ps.Err())

@@ -11,6 +11,8 @@ config:
   waf: {mode: off}
   routes: [{path: /old, redirect: /new}]
   tests: [{request: GET /old, expect: 307}]
+api: |
+  services: {api: {upstreams: ["http://items:8000"]}}
 check: {enabled: true}
 extraEnv: [{name: DATABASE_URL, valueFrom: {secretKeyRef: {name: postgres, key: url}}}]
 envFrom: [{secretRef: {name: redis}}]

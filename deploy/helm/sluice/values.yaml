@@ -9,13 +9,16 @@ replicas: 3
 
 # The content of sluice.yaml, as a mapping or as text (--set-file config=sluice.yaml). Without listeners, there is one
 # on port 8080. One on 127.0.0.1, such as sluice init writes, is opened to the network. The chart sets the addresses of
-# admin and cluster, and the name, folder and drain times of node. If sluice init has written an api.yaml, give that
-# file, and set ISSUER, AUDIENCE and SERVICE_URL in extraEnv: their defaults are those of development.
+# admin and cluster, and the name, folder and drain times of node. --set-file replaces a mapping in your values.
 config:
 #  services:
 #    items: {upstreams: ["http://items:8000"]}
 #  routes:
 #    - {path: /items/*, service: items, auth: none}
+
+# The text of the api.yaml of sluice init (--set-file api=api.yaml), which config then includes. extraEnv must set its
+# ISSUER, AUDIENCE and SERVICE_URL, because their defaults are those of development.
+api: ""
 
 # Serve the Gateways of a class, with their HTTPRoutes and GRPCRoutes. Install the definitions of the Gateway API first.
 # templates/gatewayapi.yaml lists the rights that the pods get.

@@ -210,6 +210,10 @@ var suites = []suite{{
 	about: "The Gateway API's official suite, in a Kubernetes cluster on this machine. It needs root.",
 	steps: []step{{dir: "test/external/conformance", run: "Conformance"}},
 }, {
+	name: "chart", needs: []string{"tested", "env-kubernetes"},
+	about: "Helm renders the files of sluice init as the Kubernetes guide says. It needs no cluster.",
+	steps: []step{{dir: "test/external/chart"}},
+}, {
 	name: "macos", needs: []string{"lint-macos"},
 	about: "The program compiles for macOS.",
 }, {

@@ -41,8 +41,10 @@ sluice.dev/{{ ternary "gateway-controller" .Values.gatewayAPI.className (eq .Val
   {{- $given = fromYaml $given }}
   {{- with $given.Error }}{{ fail (printf "config is not YAML; sluice check FILE shows where: %s" .) }}{{ end }}
 {{- end }}
-{{- if and (eq (toString $given.include) "api.yaml") (not .Values.extraVolumeMounts) (not .Values.existingConfigMap) }}
-  {{- fail "config includes api.yaml, which the pods would not have. Use that file instead: --set-file config=api.yaml" }}
+{{- include "sluice.checkAPI" (dict "Values" .Values "include" $given.include) }}
+{{- if .Values.api }}
+  {{- $includes := ternary $given.include (compact (list $given.include)) (kindIs "slice" $given.include) }}
+  {{- $_ := set $given "include" (append $includes "api.yaml" | uniq) }}
 {{- end }}
 {{- $_ := unset ($given.node | default dict) "name" }}{{/* each pod has its own */}}
 {{- $listener := dict "address" ":8080" }}
@@ -72,6 +74,11 @@ sluice.dev/{{ ternary "gateway-controller" .Values.gatewayAPI.className (eq .Val
     {{- end }}
   {{- end }}
 {{- end }}
+{{- /* sluice init puts the access log beside the configuration, where a pod cannot write. */}}
+{{- if and .Values.api (eq (toString (($given.logs).access).file) "data/access.log") }}
+  {{- $_ := set $given.logs.access "file" "/data/access.log" }}
+  {{- $_ := merge $given.logs.access (dict "max_size" (printf "%dMiB" (min 1024 ($quarterMiB | default 1024)))) }}
+{{- end }}
 {{- $own := dict "admin" (dict "address" "${POD_IP}:9090") "node" (dict
   "data_dir" "/data"
   "drain_delay" (printf "%ds" (int .Values.drain.delaySeconds))
@@ -100,9 +107,18 @@ sluice.dev/{{ ternary "gateway-controller" .Values.gatewayAPI.className (eq .Val
 {{- toYaml (mergeOverwrite $defaults $given $own) }}
 {{- end }}
 
+{{/* The data of the ConfigMap. */}}
+{{- define "sluice.files" -}}
+sluice.yaml: |
+  {{- include "sluice.config" . | nindent 2 }}
+{{- with .Values.api }}
+api.yaml: {{ toJson . }}
+{{- end }}
+{{- end }}
+
 {{/* A hash of the settings that apply only when a pod starts. */}}
 {{- define "sluice.atStart" -}}
-{{- $config := include "sluice.config" . | fromYaml }}
+{{- $config := merge (include "sluice.config" . | fromYaml) (.Values.api | default "" | fromYaml) }}
 {{- $parts := list
   (pick $config "admin" "kubernetes" "redis" "store" "traces")
   (omit ($config.cluster | default dict) "nodes")

@@ -21,3 +21,29 @@ because tools that only render the chart take every upgrade for an installation.
   {{- if or .Values.ingress.enabled (not (include "sluice.closedDefaults" .)) }}yes{{ end }}
 {{- end }}
 {{- end }}
+
+{{/*
+The variables whose defaults in .text would apply, because .env gives them no value. sluice init writes those of
+development there, so the pods would accept development's tokens.
+*/}}
+{{- define "sluice.defaulted" -}}
+{{- $names := list }}
+{{- range $name := list "ISSUER" "AUDIENCE" "SERVICE_URL" }}
+  {{- if regexMatch (printf "(?m)^[^#\n]*[$][{](env:)?%s:-" $name) $.text }}{{ $names = append $names $name }}{{ end }}
+{{- end }}
+{{- range .env }}
+  {{- if or .valueFrom (and .value (not (contains "YOUR-" (toString .value)))) }}{{ $names = without $names .name }}{{ end }}
+{{- end }}
+{{- join ", " $names }}
+{{- end }}
+
+{{/* Fails if the pods would lack the api.yaml of sluice init, or use its defaults. .include is that of config. */}}
+{{- define "sluice.checkAPI" -}}
+{{- if .Values.api }}
+  {{- with include "sluice.defaulted" (dict "text" .Values.api "env" .Values.extraEnv) }}
+    {{- fail (printf "Set %s in extraEnv, or the pods would use the values of development from api.yaml." .) }}
+  {{- end }}
+{{- else if and (eq (toString .include) "api.yaml") (not .Values.extraVolumeMounts) }}
+  {{- fail "config includes api.yaml, which the pods would not have. Add --set-file api=api.yaml, and set ISSUER, AUDIENCE and SERVICE_URL in extraEnv." }}
+{{- end }}
+{{- end }}

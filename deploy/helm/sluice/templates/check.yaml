@@ -11,8 +11,7 @@ metadata:
     helm.sh/hook-weight: "-1"
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 data:
-  sluice.yaml: |
-    {{- include "sluice.config" . | nindent 4 }}
+  {{- include "sluice.files" . | nindent 2 }}
 ---
 {{- end }}
 # It lacks the label app, so that no Service leads to it. After a failure it stays, with the errors in its log.

@@ -10,6 +10,7 @@ metadata:
   name: {{ include "sluice.name" . }}
   labels: {{- include "sluice.labels" . | nindent 4 }}
 data:
-  sluice.yaml: |
-    {{- include "sluice.config" . | nindent 4 }}
+  {{- include "sluice.files" . | nindent 2 }}
+{{- else if .Values.api }}
+{{- fail "api has no effect with existingConfigMap. Put api.yaml into that ConfigMap." }}
 {{- end }}
