@@ -39,7 +39,7 @@ func (c exampleCopy) run(script string) (string, error) {
 	cmd := exec.CommandContext(c.t.Context(), "sh", "-ec", script)
 	cmd.Dir = c.dir
 	cmd.Env = append(os.Environ(), "SLUICE="+testkit.Sluice(c.t), "SLUICE_REPO="+testkit.Root(c.t),
-		"ISSUER=https://shell.example/", "AUDIENCE=shell")
+		"ISSUER=https://shell.example/", "AUDIENCE=shell", "SERVICE_URL=http://shell.example")
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
@@ -90,6 +90,20 @@ func TestPrepareNeedsTheIssuerOfProduction(t *testing.T) {
 	c.mustRun(`printf '%s\n' '# no ${ISSUER}' 'routes: [{path: /, respond: "${ISSUER_NAME:-none}"}]' >api.yaml`)
 	c.setIssuer("")
 	c.mustRun("./prepare; cmp api.yaml machines/gw-3/api.yaml")
+}
+
+func TestPrepareNeedsTheServiceOfProduction(t *testing.T) {
+	t.Parallel()
+	c := copyExample(t)
+	c.mustRun(`echo 'services: {api: {upstreams: "${SERVICE_URL:-http://127.0.0.1:8000}"}}' >api.yaml`)
+	for _, edit := range []string{`s/^SERVICE_URL=.*/SERVICE_URL=""/`, "/^SERVICE_URL=/d"} {
+		out, err := c.run("sed -i '" + edit + "' environment; ./prepare")
+		if err == nil || !strings.HasPrefix(out, "SERVICE_URL is not set") {
+			t.Errorf("after %s, prepare prints %q, %v; want an error about SERVICE_URL", edit, out, err)
+		}
+		c.mustRun("test ! -e machines")
+	}
+	c.mustRun(`echo 'services: {api: {upstreams: "http://10.0.0.8:8000"}}  # or ${SERVICE_URL}' >api.yaml; ./prepare`)
 }
 
 func TestTheExampleOfAnEarlierReleaseKeepsWorking(t *testing.T) {
