@@ -82,15 +82,23 @@ func (r *rejection) anonymousCures() []string {
 	}
 	raise := "a higher " + setting + " would admit the request, " +
 		"but gives every address more requests on all routes that need no tenant, including logins"
-	onlyReads := r.Method == http.MethodGet || r.Method == http.MethodHead
-	if !onlyReads || r.Auth != telemetry.AuthAnonymous {
+	if r.Auth != telemetry.AuthAnonymous {
 		return []string{raise}
 	}
-	// On the route itself, cost: 0 would also free its other paths and methods, and the requests of tenants.
-	ownRoute := "if the request is for a file of your front end, copy the route " + r.Route +
-		" for that file or its folder, such as /assets/* but never /*, and give the copy " +
-		"{methods: [GET, HEAD], max_body: 1B, cost: 0, limit: {requests: 600, per: 1m, by: address, cost: 1}}"
-	return []string{ownRoute, raise}
+	switch r.Method {
+	case http.MethodGet, http.MethodHead:
+		// On the route itself, cost: 0 would also free its other paths and methods, and the requests of tenants.
+		ownRoute := "if the request is for a file of your front end, copy the route " + r.Route +
+			" for that file or its folder, such as /assets/* but never /*, and give the copy " +
+			"{methods: [GET, HEAD], max_body: 1B, cost: 0, limit: {requests: 600, per: 1m, by: address, cost: 1}}"
+		return []string{ownRoute, raise}
+	case http.MethodPost:
+		// With a body, cost: 0 is safe only with precautions that are too long for a note.
+		webhook := "if the request is a provider's webhook, give it a route for that provider, " +
+			`as in "Receive webhooks" in docs/guides/limits.md`
+		return []string{webhook, raise}
+	}
+	return []string{raise}
 }
 
 // h2cCure returns the note for a gRPC call that has failed over HTTP/1.1. The client chooses the media type by which a

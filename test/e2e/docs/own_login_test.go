@@ -2,9 +2,11 @@ package docs
 
 import (
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -16,11 +18,11 @@ import (
 )
 
 // startOwnLogin runs an api.yaml with the sluice.yaml of "Use your own login", before a service that signs its own
-// tokens. Only the addresses differ from the guide.
-func startOwnLogin(t *testing.T, api string) (*testkit.Gateway, *testkit.Client) {
+// tokens. Only the addresses differ from the guide, and any further sections of sluice.yaml.
+func startOwnLogin(t *testing.T, api string, sections ...string) (*testkit.Gateway, *testkit.Client) {
 	t.Helper()
 	gateway := gateways.GuideBlocks(t, "authorization.md", "Use your own login")[2]
-	gateway = strings.Replace(gateway, "127.0.0.1:8080", "{{.Listen}}", 1) +
+	gateway = strings.Replace(gateway, "127.0.0.1:8080", "{{.Listen}}", 1) + strings.Join(sections, "") +
 		`admin: {address: "{{.Admin}}"}` + "\n" + `node: {data_dir: "{{.Dir}}/data"}`
 	g := testkit.NewCluster(t, testkit.ClusterOptions{Config: gateway}).Nodes[0]
 	api = strings.Replace(api, "http://127.0.0.1:8000", gateways.StartOwnLoginService(t).URL, 1)
@@ -57,7 +59,12 @@ func TestTheOwnLoginOfTheGuideGivesQuotasAndOpensOnlyTheLogin(t *testing.T) {
 	blocks := gateways.GuideBlocks(t, "authorization.md", "Use your own login")
 	example := must.Get(os.ReadFile(filepath.Join(testkit.Root(t), "examples/own-login/main.py")))
 	expect.Parts(t, string(example), blocks[1])
-	g, client := startOwnLogin(t, blocks[0])
+	// The production guide says to uncomment these three.
+	comments := regexp.MustCompile(`# (burst|capacity|validate):`)
+	if found := comments.FindAllString(blocks[0], -1); len(found) != 3 {
+		t.Errorf("the file has the comments %q, want burst, capacity and validate", found)
+	}
+	g, client := startOwnLogin(t, comments.ReplaceAllString(blocks[0], "$1:"))
 
 	for user, want := range map[string]struct{ tenant, quota, left string }{
 		"ada": {"acme", "5000", "4999"}, "bob": {"globex", "1000", "999"},
@@ -105,5 +112,107 @@ func TestTheFrontEndOfTheGuideLetsAnOfficeInAndOpensNoHandler(t *testing.T) {
 	got := client.Do(http.MethodHead, "/assets/app.js").Want(http.StatusOK)
 	if limit := got.Header.Get("X-RateLimit-Limit"); limit != "600" {
 		t.Errorf("the files have the limit %q, want their own of 600", limit)
+	}
+}
+
+// clientAt returns a client of the gateway with another address of the loopback interface.
+func clientAt(t *testing.T, g *testkit.Gateway, address string) *testkit.Client {
+	client := g.Client(t)
+	dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(address)}}
+	client.HTTP.Transport.(*http.Transport).DialContext = dialer.DialContext
+	return client
+}
+
+// productionFirewall returns the section waf of the production example.
+func productionFirewall(t *testing.T) string {
+	return regexp.MustCompile(`(?m)^waf:\n( .*\n)+`).FindString(repositoryFile(t, "examples/production/sluice.yaml"))
+}
+
+func TestTheGuideKeepsExpiredTokensFromBanningAnOffice(t *testing.T) {
+	t.Parallel()
+	api := gateways.GuideBlocks(t, "authorization.md", "Use your own login")[0]
+	counts := gateways.GuideBlocks(t, "authorization.md", "Keep expired tokens from banning an office")[0]
+	for name, c := range map[string]struct {
+		settings  string
+		exception bool
+		status    int // of the service, for an expired token
+		banned    bool
+	}{
+		"without a cure":  {status: 401, banned: true},
+		"higher counts":   {status: 401, settings: counts},
+		"a ban exception": {status: 401, exception: true},
+		"403":             {status: 403},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g, customer := startOwnLogin(t, api+c.settings, productionFirewall(t))
+			// The route works for somebody, or the detector would take the failures for an outage.
+			valid := gateways.LogInAs(customer, "ada")
+			customer.Get("/api/v1/items", valid).Want(http.StatusOK)
+			const address = "127.0.3.1"
+			if c.exception {
+				cli.Says(t, 0, nil, "ban", "exception", "create", address, "--for", "1h", "--reason", "office", "-c", g.Config)
+			}
+			office := clientAt(t, g, address)
+			for user := range 60 {
+				office.Get("/api/v1/items", gateways.ExpiredToken(user, c.status))
+			}
+			// Once a later guesser is banned, the detector has also judged the office.
+			guesser := clientAt(t, g, "127.0.3.2")
+			for guess := range 200 {
+				guesser.Get("/api/v1/items", testkit.Bearer(fmt.Sprint("guess-", guess)))
+			}
+			testkit.Await(t, "the guesser is banned", func() bool {
+				return guesser.Get("/api/v1/items", valid).Status == http.StatusForbidden
+			})
+
+			if c.banned {
+				office.Get("/api/v1/items", valid).Want(http.StatusForbidden)
+				return
+			}
+			office.Get("/api/v1/items", valid).Want(http.StatusOK)
+			gateways.LogInAs(office, "bob")
+		})
+	}
+}
+
+func TestTheWebhookOfTheGuideAdmitsItsProviderAndInspectsNothingForStrangers(t *testing.T) {
+	t.Parallel()
+	api := gateways.GuideBlocks(t, "authorization.md", "Use your own login")[0]
+	route := gateways.GuideBlocks(t, "limits.md", "Receive webhooks")[0] + "    authorizer: \"\"\n"
+	const addresses = "ip: {allow: [192.0.2.0/24]}"
+	expect.Parts(t, repositoryFile(t, "docs/guides/limits.md"), addresses, "`waf: {mode: off}` in its place")
+	attack := testkit.JSON(map[string]string{"q": "' OR 1=1--"})
+
+	for setting, strangerGets := range map[string]int{
+		"ip: {allow: [127.0.3.1]}": http.StatusForbidden, "waf: {mode: off}": http.StatusOK,
+	} {
+		t.Run(setting, func(t *testing.T) {
+			edited := strings.Replace(api, "routes:\n", strings.Replace(route, addresses, setting, 1), 1)
+			g, stranger := startOwnLogin(t, edited, productionFirewall(t))
+			provider := clientAt(t, g, "127.0.3.1")
+			for event := range 110 {
+				got := provider.Post("/webhooks/stripe", testkit.JSON(map[string]int{"event": event})).Want(http.StatusOK)
+				if limit := got.Header.Get("X-RateLimit-Limit"); limit != "600" {
+					t.Fatalf("the webhook has the limit %q, want its own of 600", limit)
+				}
+			}
+			gateways.LogInAs(provider, "ada")
+			provider.Get("/webhooks/stripe").Want(http.StatusUnauthorized)
+
+			stranger.Post("/webhooks/stripe", testkit.JSON("harmless")).Want(strangerGets)
+			findings := func(path string) bool {
+				id := stranger.Post(path, attack).Header.Get("X-Request-ID")
+				var out string
+				testkit.Await(t, "the request is explained", func() bool {
+					var code int
+					out, code = cli.Combined(t, "explain", "-c", g.Config, id)
+					return code == 0
+				})
+				return strings.Contains(out, "rule 942100")
+			}
+			if !findings("/api/v1/users/signup") || findings("/webhooks/stripe") {
+				t.Error("the firewall should inspect a stranger's body at the sign-up, and not at the webhook")
+			}
+		})
 	}
 }

@@ -95,6 +95,9 @@ routes:
 	file, login := a.Get("/assets/a.js").Want(429), a.Post("/login").Want(429)
 	a.wantNo(login, "cost: 0")
 	a.advice(login, "a higher limits.anonymous would admit")
+	a.advice(login, `webhook.*"Receive webhooks" in docs/guides/limits.md`)
+	gateways.GuideBlocks(t, "limits.md", "Receive webhooks") // it fails without that heading
+	a.wantNo(file, "webhook")
 
 	settings := a.advice(file, `\{methods: .*\}`)
 	a.edit("routes:\n", "routes:\n  - {path: /assets/*, service: app, auth: none, "+settings[1:]+"\n")

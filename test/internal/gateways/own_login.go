@@ -1,6 +1,7 @@
 package gateways
 
 import (
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -32,6 +33,7 @@ func GuideBlocks(t *testing.T, page, heading string) []string {
 const ownLoginApp = `
 import os
 os.environ["SESSION_SECRET"] = "x" * 32
+from fastapi import Response
 from fastapi.staticfiles import StaticFiles
 from main import app
 
@@ -39,8 +41,14 @@ app.mount("/assets", StaticFiles(directory="assets"))
 app.get("/")(lambda: "page")
 for path in ["/health", "/api/v1/private", "/assets-report"]:
     app.get(path)(lambda: "handler")
-for path in ["/", "/api/v1/password-recovery/{email}", "/api/v1/reset-password/", "/api/v1/users/signup"]:
+for path in ["/", "/api/v1/password-recovery/{email}", "/api/v1/reset-password/", "/api/v1/users/signup",
+             "/webhooks/stripe"]:
     app.post(path)(lambda: "handler")
+
+@app.middleware("http")
+async def expired(request, call_next):
+    words = request.headers.get("Authorization", "").split("-")
+    return Response(status_code=int(words[1])) if words[0] == "Bearer expired" else await call_next(request)
 `
 
 // StartOwnLoginService starts a FastAPI service that signs its own tokens. It also serves / and /assets/app.js.
@@ -63,4 +71,9 @@ func LogInAs(c *testkit.Client, user string) testkit.Option {
 	form := testkit.Body("application/x-www-form-urlencoded", []byte("username="+user+"&password=secret"))
 	c.Post("/api/v1/login/access-token", form).Want(http.StatusOK).JSON(&got)
 	return testkit.Bearer(got.Token)
+}
+
+// ExpiredToken returns a user's token that the service of [StartOwnLoginService] rejects with the status.
+func ExpiredToken(user, status int) testkit.Option {
+	return testkit.Bearer(fmt.Sprintf("expired-%d-%d", status, user))
 }
