@@ -54,6 +54,7 @@ func TestTheProductionGuideContinuesFromAuth0(t *testing.T) {
 		return len(regexp.MustCompile(`(?m)^\W*gw-\d.*\bready\b`).FindAll(out, -1)) == 3
 	})
 
+	d.sendRealToken(installation)
 	client := d.Balanced(productionClient)
 	client.Get("/items", testkit.Bearer(placeholders["YOUR-ACCESS-TOKEN"])).Want(http.StatusUnauthorized)
 	d.checkAdminPath(client)
@@ -110,6 +111,21 @@ func (d *deployment) checkInstalledFiles(installation string) {
 			d.t.Errorf("the guide does not install %s", file)
 		}
 	}
+}
+
+// sendRealToken runs the guide's request after the installation. Its curl connects to HAProxy, whatever the host is.
+func (d *deployment) sendRealToken(installation string) {
+	request := fencedText(installation, "console")
+	expect.Parts(d.t, request, "curl ", "$TOKEN")
+	page := console(
+		"$ TOKEN=REAL-TOKEN",
+		`$ curl() { command curl --noproxy '*' --connect-to ::BALANCER --cacert 'CERTIFICATE' "$@"; }`,
+		strings.TrimSpace(request))
+	tutorial.Run(d.t, page, map[string]string{
+		"REAL-TOKEN":  d.Token(issuer.Claims{Tenant: "org_first", Subject: "auth0|first"}),
+		"BALANCER":    d.Values["PUBLIC_ADDRESS"],
+		"CERTIFICATE": filepath.Join(d.Dir, "api.pem"),
+	}, everyCommand)
 }
 
 func (d *deployment) checkAdminPath(client *testkit.Client) {

@@ -9,6 +9,7 @@ import (
 	"sluice/internal/issuer"
 	"sluice/internal/must"
 	"sluice/internal/testkit/long"
+	"sluice/test/internal/expect"
 	"sluice/test/internal/issuers"
 	"sluice/test/internal/production"
 	"sluice/test/internal/tutorial"
@@ -20,6 +21,36 @@ func TestFastAPIAndAuth0Organizations(t *testing.T) {
 	page := repositoryFile(t, auth0Guide)
 	promises := string(must.Get(os.ReadFile("testdata/fastapi-auth0-promises.md")))
 	tutorial.Run(t, page+promises, auth0Placeholders(t, page), everyCommand)
+}
+
+// The guides say that production needs the root path that init has seen. Here, production also serves no document,
+// from which sluice could learn the root.
+func TestTheAdminPathIsClosedWithTheRootPathThatInitHasSeen(t *testing.T) {
+	t.Parallel()
+	page := repositoryFile(t, auth0Guide)
+	expect.Parts(t, page, "`--root-path /api` before you run `init`", "Avoid\n`FastAPI(root_path=\"/api\")`")
+	expect.Parts(t, repositoryFile(t, "docs/guides/production.md"), "Run the service with the same [root path]")
+	placeholders := auth0Placeholders(t, page)
+	mainPy := "```python\n" + fencedText(page, "python") + "```\n"
+	const uvicorn = "$ python3 -m uvicorn main:app --port 8000 --root-path /api >service.log 2>&1 &"
+
+	tutorial.Run(t, mainPy+console(
+		`$ wait_for() { curl -fs -o /dev/null --retry 60 --retry-delay 1 --retry-all-errors "$1"; }`,
+		"$ TOKEN=YOUR-ACCESS-TOKEN",
+		uvicorn,
+		"$ wait_for http://127.0.0.1:8000/health",
+		`$ sluice init http://127.0.0.1:8000 --token - <<<"$TOKEN"`,
+		"$ kill $(jobs -p); wait",
+		`$ sed -i 's/FastAPI(/&openapi_url=None, /' main.py`,
+		uvicorn,
+		"$ wait_for http://127.0.0.1:8000/health",
+		"$ sluice serve >sluice.log 2>&1 &",
+		"$ wait_for http://127.0.0.1:8080/readyz",
+		`$ status() { curl -s -o /dev/null -w '%{http_code}' -H "Authorization: Bearer $TOKEN" 127.0.0.1:8080$1; }`,
+		"$ echo $(status /api/items) $(status /api/admin/report) $(status /admin/report) $(status /api/api/admin/report)",
+		"200 403 404 400",
+		"$ kill $(jobs -p); wait",
+	), placeholders, everyCommand)
 }
 
 const auth0Guide = "docs/guides/fastapi-auth0.md"
