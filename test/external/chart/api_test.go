@@ -146,7 +146,6 @@ func TestTheChartRejectsTheValuesOfDevelopment(t *testing.T) {
 	f := newFolder(t)
 	const both = "--set-file config=sluice.yaml,api=api.yaml "
 	for _, c := range []struct{ edit, flags, want string }{
-		{"", "--set-file config=sluice.yaml", "--set-file api=api.yaml, and set ISSUER, AUDIENCE and SERVICE_URL in extraEnv"},
 		{"", both + "--set existingConfigMap=own", "api has no effect"},
 		{"d", both, "Set ISSUER, AUDIENCE, SERVICE_URL in extraEnv"},
 		{"/ISSUER/d", both + "--set 'envFrom[0].secretRef.name=other'", "Set ISSUER in extraEnv"},
@@ -162,6 +161,18 @@ func TestTheChartRejectsTheValuesOfDevelopment(t *testing.T) {
 	}
 	f.mustRun(`sed -i '/ISSUER/s/value: "[^"]*"/valueFrom: {secretKeyRef: {name: own, key: url}}/' values.yaml`)
 	f.mustRun(f.install)
+}
+
+// It is only a warning, because the chart of 0.10.0 took these values, and a post-renderer can add the file.
+func TestTheChartWarnsOfAMissingAPIFile(t *testing.T) {
+	t.Parallel()
+	f := newFolder(t)
+	const warning = "the pods cannot start without that file"
+	expect.Parts(t, f.mustRun("helm install sluice deploy/helm/sluice --set-file config=sluice.yaml"),
+		warning, "--set-file api=api.yaml", "ISSUER, AUDIENCE and SERVICE_URL in extraEnv")
+	if out := f.mustRun(f.install); strings.Contains(out, warning) {
+		t.Errorf("with both files, Helm prints\n%s", out)
+	}
 }
 
 // The chart of 0.10.0 took all of these values, so it may at most warn of them.

@@ -41,8 +41,8 @@ sluice.dev/{{ ternary "gateway-controller" .Values.gatewayAPI.className (eq .Val
   {{- $given = fromYaml $given }}
   {{- with $given.Error }}{{ fail (printf "config is not YAML; sluice check FILE shows where: %s" .) }}{{ end }}
 {{- end }}
-{{- include "sluice.checkAPI" (dict "Values" .Values "include" $given.include) }}
 {{- if .Values.api }}
+  {{- include "sluice.checkAPI" . }}
   {{- $includes := ternary $given.include (compact (list $given.include)) (kindIs "slice" $given.include) }}
   {{- $_ := set $given "include" (append $includes "api.yaml" | uniq) }}
 {{- end }}

@@ -37,13 +37,9 @@ development there, so the pods would accept development's tokens.
 {{- join ", " $names }}
 {{- end }}
 
-{{/* Fails if the pods would lack the api.yaml of sluice init, or use its defaults. .include is that of config. */}}
+{{/* Fails if the pods would use the defaults in the api.yaml of sluice init. */}}
 {{- define "sluice.checkAPI" -}}
-{{- if .Values.api }}
-  {{- with include "sluice.defaulted" (dict "text" .Values.api "env" .Values.extraEnv) }}
-    {{- fail (printf "Set %s in extraEnv, or the pods would use the values of development from api.yaml." .) }}
-  {{- end }}
-{{- else if and (eq (toString .include) "api.yaml") (not .Values.extraVolumeMounts) }}
-  {{- fail "config includes api.yaml, which the pods would not have. Add --set-file api=api.yaml, and set ISSUER, AUDIENCE and SERVICE_URL in extraEnv." }}
+{{- with include "sluice.defaulted" (dict "text" .Values.api "env" .Values.extraEnv) }}
+  {{- fail (printf "Set %s in extraEnv, or the pods would use the values of development from api.yaml." .) }}
 {{- end }}
 {{- end }}
