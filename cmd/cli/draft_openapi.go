@@ -102,7 +102,7 @@ func (f *newFile) locateDocument(ctx context.Context, service *draft.Element[con
 // gatewayCanFetch reports whether a URL responds without a password, a proxy or a redirect.
 func gatewayCanFetch(ctx context.Context, address string) bool {
 	at, err := url.Parse(address)
-	return err == nil && at.User == nil && probe(ctx, address, documentTimeout).Status == http.StatusOK
+	return err == nil && at.User == nil && probe(ctx, http.MethodGet, address, documentTimeout).Status == http.StatusOK
 }
 
 // nameOf returns the name of a file in the configuration, or "" if the gateway may be unable to read it. The system's

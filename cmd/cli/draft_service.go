@@ -147,11 +147,11 @@ func findHealthChecks(ctx context.Context, document string) (paths []string) {
 	return paths
 }
 
-// probe sends GET as the gateway would: without a proxy, and without following a redirect.
-func probe(ctx context.Context, address string, timeout time.Duration) apifile.Response {
+// probe sends a request as the gateway would: without a proxy, and without following a redirect.
+func probe(ctx context.Context, method, address string, timeout time.Duration) apifile.Response {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	r, err := http.NewRequestWithContext(ctx, method, address, nil)
 	if err != nil {
 		return apifile.Response{}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -181,7 +182,7 @@ func examineRunningService(ctx context.Context, from string) (*apifile.Service, 
 		return nil, Usagef("SERVICE is not a valid URL; write one such as http://127.0.0.1:8000")
 	}
 	s := &apifile.Service{URL: at.Scheme + "://" + at.Host}
-	s.Probe = func(path string) apifile.Response { return probe(ctx, s.URL+path, probeTimeout) }
+	s.Probe = func(method, path string) apifile.Response { return probe(ctx, method, s.URL+path, probeTimeout) }
 	address, text, err := findDocument(ctx, from)
 	_, unreachable := errors.AsType[*url.Error](err)
 	namesDocument := strings.Trim(at.Path, "/") != ""
@@ -193,10 +194,22 @@ func examineRunningService(ctx context.Context, from string) (*apifile.Service, 
 	}
 	s.Document, err = openapi.Describe(weburl.Public(address), text)
 	if err != nil {
-		return nil, fmt.Errorf("%w; to do without the document, leave SERVICE out", err)
+		return nil, fmt.Errorf("%w; give the URL of the service's OpenAPI document as SERVICE, or leave SERVICE out "+
+			"if there is none", err)
+	}
+	found, err := url.Parse(address)
+	if err != nil {
+		return nil, err
 	}
 	s.Strip = findPrefixToStrip(ctx, address)
-	if found, err := url.Parse(address); err == nil && gatewayCanFetch(ctx, address) {
+	if s.Strip == "" && s.Document.Server.Path == "" {
+		// With root_path_in_servers=False, only /docs shows the root path, a second way to the admin paths.
+		root, isDocument := strings.CutSuffix(documentOfDocsPage(ctx, found), found.Path)
+		if isDocument && root != "" && s.Probe(http.MethodGet, root+"/docs") == s.Probe(http.MethodGet, "/docs") {
+			s.Strip = root
+		}
+	}
+	if gatewayCanFetch(ctx, address) {
 		s.DocumentPath = found.RequestURI()
 	}
 	return s, nil

@@ -191,6 +191,7 @@ func TestInitWithATokenNeedsAServiceButNoDocument(t *testing.T) {
 		{service.URL, "", "No OpenAPI document was read"},
 		{service.URL + "/openapi.json", "", "error: read the OpenAPI document"},
 		{service.URL, `{"swagger": "2.0"}`, "error: " + service.URL + "/api/v1/openapi.json: this is a Swagger"},
+		{service.URL, `{"detail": "none"}`, "give the URL of the service's OpenAPI document"},
 		{stopped.URL, "", "start the service first"},
 	} {
 		inFolderWith(t, nil)
@@ -202,6 +203,27 @@ func TestInitWithATokenNeedsAServiceButNoDocument(t *testing.T) {
 		said += filesOfFolder()["api.yaml"]
 		if !strings.Contains(said, c.want) || strings.Contains(said, "secret") {
 			t.Errorf("%+v: %s", c, said)
+		}
+	}
+}
+
+func TestInitFindsARootPathThatOnlyTheDocsPageShows(t *testing.T) {
+	for pages, want := range map[string]string{"/docs /api/docs": "path: /api/admin/*", "/docs": "path: /admin/*"} {
+		service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case slices.Contains(strings.Fields(pages), r.URL.Path):
+				io.WriteString(w, "<script>SwaggerUIBundle({url: '/api/openapi.json'})</script>")
+			case strings.TrimPrefix(r.URL.Path, "/api") == "/openapi.json":
+				io.WriteString(w, `{"openapi": "3.1.0", "paths": {"/admin/report": {"get": {}}}}`)
+			default:
+				http.NotFound(w, r)
+			}
+		}))
+		defer service.Close()
+		inFolderWith(t, nil)
+		_, _, err := initializeWithToken(t, service.URL, "--token", "-")
+		if text := filesOfFolder()["api.yaml"]; !strings.Contains(text, want) {
+			t.Errorf("%s: %v, and no %s in\n%s", pages, err, want, text)
 		}
 	}
 }

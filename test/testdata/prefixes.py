@@ -14,6 +14,8 @@ plain = application()
 without_docs = application(docs_url=None)
 without_redirects = application(redirect_slashes=False)
 with_root_path = application(root_path="/api")
+with_unlisted_root_path = application(root_path="/api", root_path_in_servers=False)
+with_servers = application(servers=[{"url": "https://api.acme.example/api"}])
 
 mounted = application(["/health"])
 mounted.mount("/api", application())

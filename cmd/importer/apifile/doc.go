@@ -5,7 +5,8 @@
 //
 //   - Of a token, only its issuer, its audience and the names of two claims reach a file, a note or an error.
 //   - The only open routes are health checks, each with an exact path and GET.
-//   - No narrower route takes a request from the route of an admin prefix, even after a comment became a route.
+//   - No narrower route takes a request from the route of an admin prefix, even after the comments became routes.
+//   - The file has an admin route, or one as a comment, whatever the document has.
 //   - Text from a token or a document is never read as YAML, CEL or a variable.
 //   - The files pass sluice check.
 //

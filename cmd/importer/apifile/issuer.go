@@ -62,6 +62,7 @@ func IssuerOf(pasted string) (*Issuer, error) {
 	}
 	issuer.findTenant(token)
 	issuer.findTier(token)
+	issuer.noteCognitoAttributes(token)
 	if err := token.CheckForm(issuer.TenantClaim); err != nil {
 		return nil, fmt.Errorf("the gateway would reject this token. %w. Give another token, or %s and correct "+
 			"tenant_claim in %s", err, useFlags, Name)
@@ -132,14 +133,26 @@ func (i *Issuer) findAudience(token *auth.Unverified) error {
 	return nil
 }
 
+// These are the usual names of custom claims.
+var (
+	tenantWords = []string{"org_id", "organization_id", "tenant_id", "tenant"}
+	tierWords   = []string{"tier", "plan"}
+)
+
 // findTenant prefers the claims of Auth0, Keycloak, Clerk and Entra ID, in this order.
 func (i *Issuer) findTenant(token *auth.Unverified) {
 	known := []string{organizationClaim, "organization", "o.id", "tid"}
-	if n := slices.IndexFunc(known, token.Has); n >= 0 {
-		i.TenantClaim = known[n]
+	found := customClaims(token, tenantWords...)
+	known = slices.DeleteFunc(known, func(claim string) bool { return !token.Has(claim) })
+	if len(known) > 0 {
+		i.TenantClaim = known[0]
+		others := slices.DeleteFunc(found, func(claim string) bool { return slices.Contains(known, claim) })
+		if others = append(known[1:], others...); len(others) > 0 {
+			i.note("If your customers are not told apart by %s, set tenant_claim to another claim of the token: %s",
+				i.TenantClaim, strings.Join(others, " "))
+		}
 		return
 	}
-	found := customClaims(token, "org_id", "organization_id", "tenant_id", "tenant")
 	switch {
 	case len(found) == 1:
 		i.TenantClaim = found[0]
@@ -162,7 +175,7 @@ const noTier = "All tenants have the tier standard. To change that, set tier_cla
 	"sluice tenant set TENANT --tier premium"
 
 func (i *Issuer) findTier(token *auth.Unverified) {
-	found := customClaims(token, "tier", "plan")
+	found := customClaims(token, tierWords...)
 	found = slices.DeleteFunc(found, func(claim string) bool { return token.Tier(claim) == "" })
 	if len(found) != 1 {
 		i.note(noTier)
@@ -172,6 +185,16 @@ func (i *Issuer) findTier(token *auth.Unverified) {
 	if !slices.Contains([]string{"standard", "premium", "enterprise"}, token.Tier(i.TierClaim)) {
 		i.note("The token's tier is none of standard, premium and enterprise, so it counts as standard. Give the " +
 			"tiers your own names.")
+	}
+}
+
+// noteCognitoAttributes names the custom attributes that could be the tenant or the tier, but are not safe to take.
+func (i *Issuer) noteCognitoAttributes(token *auth.Unverified) {
+	for _, word := range slices.Concat(tenantWords, tierWords) {
+		if claim := "custom:" + word; token.Has(claim) {
+			i.note("The claim %s is not used, because Cognito lets users edit their attributes by default. Use it only "+
+				"if no app client may write it.", claim)
+		}
 	}
 }
 

@@ -62,6 +62,8 @@ func TestTheSettingsForTheTokensOfProviders(t *testing.T) {
 		{"Keycloak 24", signed("RS256", keycloak+`, "nonce": "n"`), ofKeycloak + "sub", ""},
 		{"Entra ID", signed("RS256", entra+`"aud": "6e74", "azp": "c", "scp": "read"`),
 			"https://login.microsoftonline.com/72f9/v2.0 6e74 tid", ""},
+		{"Entra ID with another candidate", signed("RS256", entra+`"aud": "6e74", "scp": "read", "tenant_id": "4711"`),
+			"https://login.microsoftonline.com/72f9/v2.0 6e74 tid", "another claim of the token: tenant_id"},
 		{"Entra ID v1.0", signed("RS256", `"iss": "https://sts.windows.net/72f9/", "aud": "api://6e74", "appid": "c", "tid": "72f9"`),
 			"https://sts.windows.net/72f9/ api://6e74 tid", ""},
 		{"Okta", jwt(`{"alg": "RS256", "kid": "1"}`, `"iss": "https://acme.okta.com/oauth2/default", "aud": "api://default", `+
@@ -69,6 +71,8 @@ func TestTheSettingsForTheTokensOfProviders(t *testing.T) {
 			"https://acme.okta.com/oauth2/default api://default sub", ""},
 		{"Cognito", signed("RS256", cognito+`"client_id": "app", "token_use": "access", "custom:tenant_id": "4711"`),
 			"https://cognito-idp.eu-west-1.amazonaws.com/eu-west-1_Ab app sub", "its client_id counts as the audience"},
+		{"Cognito's attributes", signed("RS256", cognito+`"client_id": "app", "custom:tenant_id": "4711", "custom:tier": "premium"`),
+			"https://cognito-idp.eu-west-1.amazonaws.com/eu-west-1_Ab app sub", "custom:tenant_id is not used"},
 		{"Clerk", signed("RS256", `"iss": "https://fox.clerk.accounts.dev", "azp": "http://localhost:3000", "sub": "user_4711", `+
 			`"o": {"id": "org_4711", "rol": "admin"}, "unsafe_metadata": {"plan": "premium"}`),
 			"https://fox.clerk.accounts.dev http://localhost:3000 o.id", "its azp counts as the audience"},

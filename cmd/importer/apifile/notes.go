@@ -2,6 +2,7 @@ package apifile
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -20,8 +21,8 @@ func notes(c *content, s *Service, r *routes) []string {
 	}
 	switch {
 	case s.Document == nil:
-		say("No OpenAPI document was read, so every body is limited to 1 MiB, and EVERY TENANT REACHES ADMIN PATHS " +
-			"that the service does not protect itself. If you have a document, run init again with its URL or file.")
+		say("No OpenAPI document was read, so every body is limited to 1 MiB, and admin paths are only guessed. " +
+			"If you have a document, run init again with its URL or file.")
 	case c.Document == "":
 		say("The gateway cannot fetch this document, so it validates no requests. If the service serves it without a " +
 			"password, add openapi: {url: PATH, undocumented: pass} to the service.")
@@ -29,7 +30,10 @@ func notes(c *content, s *Service, r *routes) []string {
 	if len(r.health) > 0 {
 		say("Every path needs a token, except for GET %s.", r.paths(r.health))
 	} else {
-		say("Every path needs a token.")
+		say("Every path needs a token, because init has found no health check to open.")
+	}
+	for _, failure := range c.failedChecks {
+		say("%s, so the gateway does not use that path to check the service's instances.", failure)
 	}
 	if n := len(r.offered); n > 0 {
 		say("The document names no credential for %d of the closed operations, such as %s %s. Uncomment the routes "+
@@ -41,6 +45,12 @@ func notes(c *content, s *Service, r *routes) []string {
 		say("Nobody reaches %s until the variable ADMIN_ORG has the %s of your staff. They also need the permission "+
 			"platform:admin.", r.paths(r.admin), i.TenantClaim)
 	}
+	prefixes := slices.DeleteFunc(slices.Clone(r.staffOnly), func(rt route) bool { return rt.method != "" })
+	if len(prefixes) > 0 {
+		say("EVERY TENANT REACHES %s, so the service must check who is staff. If it does not, uncomment the admin "+
+			"routes in %s.", r.paths(prefixes), Name)
+	}
+	say("init cannot see mounts and hidden routers. If they have admin paths elsewhere, copy the admin route for each.")
 	return all
 }
 

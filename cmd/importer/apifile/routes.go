@@ -33,34 +33,66 @@ type routes struct {
 	admin   []route // the closed prefixes
 	uploads []route
 	health  []route // open
-	offered []route // open, but only comments
 	guards  []route // they keep their paths closed although an open route, or one for uploads, also matches
+
+	// These are only comments.
+	staffOnly []route // they close the admin prefixes that are left to the service
+	offered   []route // open
+	withheld  []route // they would be offered if they did not open too much
 
 	taken map[route]bool // by the shape of the path, and the method
 }
 
 // newRoutes chooses the routes for the operations below a root path. health are the paths of the health checks.
 func newRoutes(root string, operations []operation, health []string) *routes {
-	r := &routes{root: root, operations: operations, taken: map[route]bool{}}
-	r.closeAdminPrefixes()
-	for _, o := range operations {
-		if o.TakesFile {
-			r.add(&r.uploads, route{path: withSubfolders(o.pattern), method: o.Method, upload: true})
+	closed, secured := adminPrefixes(operations)
+	r := closedRoutes(root, operations, closed)
+	strict := closedRoutes(root, operations, slices.Concat(closed, secured))
+	written := slices.Concat(r.admin, r.uploads, r.guards)
+	for _, rt := range slices.Concat(strict.admin, strict.uploads, strict.guards) {
+		if !slices.Contains(written, rt) {
+			r.staffOnly = append(r.staffOnly, rt)
 		}
 	}
 	for _, path := range health {
 		r.openHealthCheck(path)
 	}
+	shared := sharedPrefix(operations)
 	var offers []route
 	for _, i := range r.maybePublic() {
-		offers = append(offers, route{path: operations[i].pattern, method: operations[i].Method})
+		open := route{path: operations[i].pattern, method: operations[i].Method}
+		overlaps := func(prefix route) bool { return overlap(prefix.path, open.path) }
+		if slices.ContainsFunc(strict.admin, overlaps) || operations[i].matchesHiddenPaths(shared) {
+			r.withheld = append(r.withheld, open)
+			continue
+		}
+		offers = append(offers, open)
 		r.guardSecuredOperations(i)
-	}
-	for _, narrow := range slices.Concat(r.uploads, offers, r.guards) {
-		r.guardAdminPrefixes(narrow)
 	}
 	for _, open := range offers {
 		r.add(&r.offered, open)
+	}
+	return r
+}
+
+// closedRoutes returns the routes for admin prefixes and uploads.
+func closedRoutes(root string, operations []operation, prefixes []string) *routes {
+	r := &routes{root: root, operations: operations, taken: map[route]bool{}}
+	for _, prefix := range prefixes {
+		r.add(&r.admin, route{path: prefix, admin: true})
+	}
+	for _, o := range operations {
+		if !o.TakesFile {
+			continue
+		}
+		r.add(&r.uploads, route{path: withSubfolders(o.pattern), method: o.Method, upload: true})
+		// FastAPI redirects /files to /files/, but the client sends the file to both.
+		if short, hasSlash := strings.CutSuffix(o.pattern, "/"); hasSlash && short != "" {
+			r.add(&r.uploads, route{path: short, method: o.Method, upload: true})
+		}
+	}
+	for _, upload := range r.uploads {
+		r.guardAdminPrefixes(upload)
 	}
 	return r
 }
@@ -79,19 +111,6 @@ func (r *routes) add(list *[]route, rt route) {
 
 func (r *routes) isAdmin(pattern string) bool {
 	return slices.ContainsFunc(r.admin, func(prefix route) bool { return covers(prefix.path, pattern) })
-}
-
-// adminPrefix matches a pattern up to its first segment admin.
-var adminPrefix = regexp.MustCompile(`(?i)^(.*?/admin)(/|$)`)
-
-// closeAdminPrefixes closes each prefix with an operation that names no credential. The service may not check who calls
-// that one, so every customer would reach it.
-func (r *routes) closeAdminPrefixes() {
-	for _, o := range r.operations {
-		if found := adminPrefix.FindStringSubmatch(o.pattern); found != nil && !o.Secured {
-			r.add(&r.admin, route{path: found[1] + "/*", admin: true})
-		}
-	}
 }
 
 // pathParameter matches a last parameter whose name says that it may have slashes. A document cannot say that.
@@ -121,6 +140,15 @@ func (r *routes) maybePublic() (indexes []int) {
 		}
 	}
 	return indexes
+}
+
+// wideParameter matches a first parameter, which may follow api or a version, and one that may have slashes.
+var wideParameter = regexp.MustCompile(`(?i)^(/(api|v\d+))*/\{|\{[^/]*(path|[*+])[^/]*\}`)
+
+// matchesHiddenPaths reports whether an open route for the operation would be likely to open paths that the document
+// lacks, as /{code} opens /metrics, /docs and a WebSocket /ws. shared is the prefix of all operations.
+func (o operation) matchesHiddenPaths(shared string) bool {
+	return strings.HasPrefix(o.pattern, shared+"/{") || wideParameter.MatchString(o.Path)
 }
 
 // guardAdminPrefixes keeps the paths closed that a route would take from an admin prefix, as /files/{name} takes

@@ -3,6 +3,7 @@ package apifile
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net/http"
 	"regexp"
 	"slices"
@@ -15,11 +16,11 @@ import (
 type Service struct {
 	URL          string // its scheme and host
 	Document     *openapi.Description
-	DocumentPath string // at which the gateway can fetch the document
+	DocumentPath string // at which the gateway can fetch the document; it needs Document and Probe
 	Strip        string // a prefix that the service has in its links, and that it expects a proxy to remove
 
-	// Probe sends GET for a path to the running service, without a credential.
-	Probe func(path string) Response
+	// Probe sends a request to the running service, without a credential.
+	Probe func(method, path string) Response
 }
 
 // Response is the response to a probe. It is empty if there was none.
@@ -54,6 +55,22 @@ func (s *Service) root() (string, error) {
 	}
 	return root, nil
 }
+
+// lacksPrefix reports whether the service serves its operations without the path in its document's servers, which then
+// only says how clients reach it through a proxy. With a root path, FastAPI serves its document below that, too.
+func (s *Service) lacksPrefix(prefix string, operations []operation) bool {
+	if s.DocumentPath == "" || !s.Document.FastAPI || strings.HasPrefix(s.DocumentPath, prefix+"/") ||
+		s.get(prefix+s.DocumentPath) == s.get(s.DocumentPath) {
+		return false
+	}
+	// Only the document may be outside the prefix. OPTIONS finds an operation's path without running its handler.
+	i := slices.IndexFunc(operations, func(o operation) bool {
+		return o.exact && !strings.Contains(o.pattern, "{") && !healthPath.MatchString(o.pattern)
+	})
+	return i < 0 || s.Probe(http.MethodOptions, operations[i].pattern).Status != http.StatusNotFound
+}
+
+func (s *Service) get(path string) Response { return s.Probe(http.MethodGet, path) }
 
 func (s *Service) operations() (all []operation) {
 	if s.Document == nil {
@@ -94,19 +111,28 @@ func (s *Service) healthChecks(prefix string, operations []operation) (paths []s
 		return paths
 	}
 	// A front end, or a handler for all paths, responds in the same way to a path that does not exist.
-	if got := s.Probe(prefix + usual); got.ok() && got != s.Probe(prefix+"/sluice-init-no-such-path") {
+	if got := s.get(prefix + usual); got.ok() && got != s.get(prefix+"/sluice-init-no-such-path") {
 		return []string{usual}
 	}
 	return nil
 }
 
-// activeCheck returns the path at which the gateway checks the service's instances, or "". A check that fails now may
-// need a credential, and would then take every instance out.
-func (s *Service) activeCheck(prefix string, paths []string) string {
+// activeCheck returns the path at which the gateway checks the service's instances, or "", and what happened at the
+// paths that it has passed over. A check that fails now may need a credential, and would then take every instance out.
+func (s *Service) activeCheck(prefix string, paths []string) (chosen string, failed []string) {
 	for _, path := range paths {
-		if s.Probe == nil || s.Probe(prefix+path).ok() {
-			return prefix + path
+		path = prefix + path
+		if s.Probe == nil {
+			return path, nil
+		}
+		switch got := s.get(path); {
+		case got.ok():
+			return path, failed
+		case got.Status == 0:
+			failed = append(failed, "GET "+path+" got no response")
+		default:
+			failed = append(failed, fmt.Sprintf("GET %s returned %d", path, got.Status))
 		}
 	}
-	return ""
+	return "", failed
 }

@@ -46,11 +46,16 @@ func Write(issuer *Issuer, s *Service, o Options) (*Files, error) {
 		return nil, errors.New("the URL of the service has braces or invisible characters; name the running service")
 	}
 	operations := s.operations()
+	if s.lacksPrefix(strings.TrimPrefix(root, s.Strip), operations) {
+		stripped := *s
+		stripped.Strip = root
+		s = &stripped
+	}
 	prefix := strings.TrimPrefix(root, s.Strip) // of the paths that the service gets
 	health := s.healthChecks(prefix, operations)
 	r := newRoutes(root, operations, health)
 	c := newContent(issuer, s, r)
-	c.ActiveCheck = s.activeCheck(prefix, health)
+	c.ActiveCheck, c.failedChecks = s.activeCheck(prefix, health)
 	var api bytes.Buffer
 	if err := parseTemplate().Execute(&api, c); err != nil {
 		return nil, err
@@ -105,14 +110,20 @@ func parseTemplate() *template.Template {
 
 // content fills the template. Its routes and requests are YAML already.
 type content struct {
-	Issuer      *Issuer
-	Upstream    string
-	ActiveCheck string
-	Document    string // the value of openapi.url
-	FastAPI     bool
+	Issuer   *Issuer
+	Upstream string
+	Document string // the value of openapi.url
+	FastAPI  bool
 
-	Rest, Example                           string
-	Admin, Uploads, Health, Offered, Guards []string
+	ActiveCheck  string
+	failedChecks []string
+
+	Rest, Example                                      string
+	Admin, StaffOnly, Uploads, Health, Offered, Guards []string
+
+	ReplacesUploads  bool // a route in StaffOnly has the requests of one in Uploads
+	OffersParameters bool
+	Withheld         string // an operation for which no route is offered
 
 	Request       string
 	AdminRequests []string
@@ -140,6 +151,14 @@ func newContent(issuer *Issuer, s *Service, r *routes) *content {
 	c.Guards = lines(r.guards, closedRules)
 	c.Health = lines(r.health, healthRules)
 	c.Offered = lines(r.offered, openRules)
+	for _, rt := range r.staffOnly {
+		c.StaffOnly = append(c.StaffOnly, oneLine(routeSettings(rt, r.root, s.Strip, closedRules(rt))))
+	}
+	c.ReplacesUploads = slices.ContainsFunc(r.staffOnly, func(rt route) bool { return rt.upload })
+	c.OffersParameters = slices.ContainsFunc(r.offered, func(rt route) bool { return strings.Contains(rt.path, "{") })
+	if len(r.withheld) > 0 {
+		c.Withheld = r.withheld[0].method + " " + r.root + r.withheld[0].path
+	}
 
 	request := func(path string) string { return yamlText("GET " + r.root + path) }
 	c.Request = request(r.unknownPath())
@@ -168,6 +187,16 @@ func healthRules(route) []string { return []string{"max_body: 1B", "auth: none",
 
 // routeText returns a route as an item of routes. An admin's route is too long for one line.
 func routeText(rt route, root, strip string, rules []string) string {
+	settings := routeSettings(rt, root, strip, rules)
+	if rt.admin {
+		return "- " + strings.Join(settings, "\n    ")
+	}
+	return oneLine(settings)
+}
+
+func oneLine(settings []string) string { return "- {" + strings.Join(settings, ", ") + "}" }
+
+func routeSettings(rt route, root, strip string, rules []string) []string {
 	settings := []string{"path: " + yamlText(root+rt.path)}
 	if rt.method != "" {
 		settings = append(settings, "methods: ["+rt.method+"]")
@@ -180,11 +209,7 @@ func routeText(rt route, root, strip string, rules []string) string {
 	if strip != "" {
 		settings = append(settings, "strip: "+yamlText(strip))
 	}
-	settings = append(settings, rules...)
-	if rt.admin {
-		return "- " + strings.Join(settings, "\n    ")
-	}
-	return "- {" + strings.Join(settings, ", ") + "}"
+	return append(settings, rules...)
 }
 
 // plainScalar matches the names, URLs, paths and requests that YAML reads as text without quotes, even within braces.

@@ -102,45 +102,122 @@ func TestTheRoutesOfADocument(t *testing.T) {
 		want       string // after /*
 	}{
 		{"health checks", []string{"GET /health", "GET /api/v1/utils/health-check/", "GET /api/healthz"},
-			"GET /health open, GET /api/v1/utils/health-check/ open, GET /api/healthz open"},
+			"/admin/* admin, GET /health open, GET /api/v1/utils/health-check/ open, GET /api/healthz open"},
 		{"no health checks", []string{
 			"GET /status", "GET /patients/health", "GET /{id}/health", "POST /health", "GET /healthz", "GET /readyz",
 			`GET /v1/health "parameters": [{"in": "header", "name": "X-Tenant-ID"}]`,
 			`GET /v2/health "parameters": [{"in": "query", "name": "key", "required": true}]`,
-		}, ""},
-		{"a secured one", []string{"GET /health" + secured}, ""},
-		{"one behind another handler", []string{"GET /{slug}", "GET /health"}, ""},
-		{"HEAD of another handler", []string{"GET /health", "HEAD /{bucket}"}, "GET /health open, HEAD /health"},
+		}, "/admin/* admin"},
+		{"a secured one", []string{"GET /health" + secured}, "/admin/* admin"},
+		{"one behind another handler", []string{"GET /{slug}", "GET /health"}, "/admin/* admin"},
+		{"HEAD of another handler", []string{"GET /health", "HEAD /{bucket}"}, "/admin/* admin, GET /health open, HEAD /health"},
 
 		{"admin paths", []string{"GET /admin/a" + secured, "GET /admin/b" + optional, "GET /orgs/{a}/Admin", "GET /administer"},
 			"/admin/* admin, /orgs/{a}/Admin/* admin, # GET /administer open"},
-		{"secured admin paths", []string{"GET /admin/a" + secured}, ""},
+		{"secured admin paths", []string{"GET /admin/a" + secured, "GET /admin" + secured}, "# /admin/* admin"},
+		{"secured ones within closed ones", []string{"GET /a/admin" + secured, "GET /{b}/admin"},
+			"/{b}/admin/* admin, /admin/* admin"},
+		{"a secured admin's upload", []string{"POST /admin/import" + secured + "," + withFile},
+			"# /admin/* admin, # POST /admin/import upload admin, POST /admin/import upload"},
+		{"a shared prefix", []string{"GET /", "GET /health" + secured, "GET /shop/a", "GET /shop/b/{id}"},
+			"/admin/* admin, /shop/admin/* admin, # GET / open, # GET /shop/a open, # GET /shop/b/{id} open"},
+		{"a version with one resource", []string{"GET /api/v1/items/a", "GET /api/v1/items/b"},
+			"/admin/* admin, /api/v1/admin/* admin"},
+		{"a secured prefix", []string{"GET /api/a" + secured, "GET /api/admin/b" + secured},
+			"/admin/* admin, # /api/admin/* admin"},
+		{"only one resource", []string{"GET /items/", "GET /items/{id}/parts"}, "/admin/* admin"},
+		{"only a shared word", []string{"GET /api/a", "GET /apis/b"}, "/admin/* admin"},
 		{"an admin's upload", []string{"POST /admin/import" + withFile}, "/admin/* admin, POST /admin/import upload admin"},
 		{"an upload beside admin paths", []string{"POST /{org}/admin/x", "POST /files/{file_path}" + withFile},
-			"/{org}/admin/* admin, POST /files/* upload, POST /files/admin/* admin"},
+			"/{org}/admin/* admin, /admin/* admin, POST /files/* upload, POST /files/admin/* admin"},
 
 		{"uploads", []string{
 			"POST /a" + form(`{"allOf": [{"properties": {"f": {"format": "binary"}}}]}`),
 			`PUT /b/{name}.png "requestBody": {"content": {"image/png": {}}}`,
 			"POST /c" + form(`{"$ref": "#/components/schemas/Circle"}`),
-		}, "POST /a upload, PUT /b/{name} upload"},
+			"POST /d/" + withFile,
+			"POST /e" + strings.Replace(form(`{"$ref": "#/components/schemas/Form"}`), "multipart/form-data",
+				"application/x-www-form-urlencoded", 1),
+		}, "/admin/* admin, POST /a upload, PUT /b/{name} upload, POST /d/ upload, POST /d upload, POST /e upload"},
 
 		{"public operations", []string{
 			"POST /users/signup", "POST /users/{id}" + secured, "GET /users/me" + secured, "GET /users/{id}", "GET /a/{b}.json",
-		}, "# POST /users/signup open, # GET /users/{id} open, GET /users/me"},
+		}, "/admin/* admin, # POST /users/signup open, # GET /users/{id} open, GET /users/me"},
+		{"public ones that match too much", []string{
+			"GET /me" + secured, "GET /{code}", "GET /{org}/logo", "GET /v1/{code}", "GET /a/{file_path}", "GET /b/{key+}",
+		}, "/admin/* admin"},
+		{"one below the shared prefix", []string{"GET /shop/me" + secured, "GET /shop/{org}/logo"},
+			"/admin/* admin, /shop/admin/* admin"},
+		{"one that reaches admin paths", []string{"GET /{org}/admin" + secured, "GET /pages/{name}"},
+			"/admin/* admin, # /{org}/admin/* admin"},
 		{"foreign syntax", []string{"GET /${HOME}/admin", "GET /a'\"\n#/admin", "GET /b/%61dmin?c", "POST /{a}/{a}/*/:id" + withFile},
-			"/{HOME}/admin/* admin, /b/admin/* admin, POST /{a}/{a2}/{name}/{name2} upload"},
+			"/{HOME}/admin/* admin, /b/admin/* admin, /admin/* admin, POST /{a}/{a2}/{name}/{name2} upload"},
 	} {
-		want := strings.TrimSuffix("/*, "+c.want, ", ")
+		want := "/*, " + c.want
 		if got := summary(t, described(t, "", c.operations...)); got != want {
 			t.Errorf("%s:\n got %s\nwant %s", c.name, got, want)
 		}
 	}
 }
 
+func TestTheNotesAndCommentsSayWhatStaysOpen(t *testing.T) {
+	texts := []string{
+		"EVERY TENANT REACHES /admin/*, so", "delete the routes for the same uploads",
+		"No route is offered for operations like GET /{code}:", "also opens undocumented paths",
+	}
+	for want, operations := range map[string][]string{
+		"":                        {"GET /me" + secured, "GET /admin/a", "GET /prices"},
+		texts[0]:                  {"GET /admin/a" + secured},
+		texts[0] + " " + texts[1]: {"POST /admin/a" + secured + "," + withFile},
+		texts[2]:                  {"GET /me" + secured, "GET /{code}"},
+		texts[3]:                  {"GET /me" + secured, "GET /prices/{id}"},
+	} {
+		files := must.Get(write(described(t, "", operations...)))
+		all := string(files.API) + strings.Join(files.Notes, "\n")
+		got := slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return !strings.Contains(all, text) })
+		if strings.Join(got, " ") != want || !strings.Contains(all, "cannot see mounts") {
+			t.Errorf("%v: got %q, want %q in:\n%s", operations, got, want, all)
+		}
+	}
+}
+
+func TestWithoutADocumentTheUsualAdminPathIsClosed(t *testing.T) {
+	if got, want := summary(t, new(Service)), "/*, /admin/* admin"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestThePathInServersIsStrippedIfFastAPIDoesNotServeIt(t *testing.T) {
+	const ofFastAPI = ` "responses": {"200": {"description": "Successful Response"}}`
+	for _, c := range []struct {
+		name, responses, document string
+		served                    []string
+		want                      string
+	}{
+		{"only servers", ofFastAPI, "/openapi.json", []string{"/items"}, "{path: /v1/*, service: api, strip: /v1,"},
+		{"a document outside", ofFastAPI, "/openapi.json", []string{"/v1/items"}, "{path: /v1/*, service: api, max_body"},
+		{"root_path", ofFastAPI, "/openapi.json", []string{"/v1/openapi.json", "/items"}, "{path: /v1/*, service: api, max_body"},
+		{"a mount", ofFastAPI, "/v1/openapi.json", []string{"/items"}, "{path: /v1/*, service: api, max_body"},
+		{"another framework", "", "/openapi.json", []string{"/items"}, "{path: /v1/*, service: api, max_body"},
+	} {
+		s := described(t, `"servers": [{"url": "https://api.acme.example/v1"}],`, "GET /items"+c.responses)
+		s.DocumentPath = c.document
+		s.Probe = func(_, path string) Response {
+			if path == c.document || slices.Contains(c.served, path) {
+				return Response{Status: 200}
+			}
+			return Response{Status: 404}
+		}
+		text := string(must.Get(write(s)).API)
+		if !strings.Contains(text, c.want) || strings.Contains(text, "errors: fastapi") != (c.responses == ofFastAPI) {
+			t.Errorf("%s: want %s, and errors only for FastAPI, in\n%s", c.name, c.want, text)
+		}
+	}
+}
+
 func TestTheDocumentsSecurityAppliesUnlessAnOperationHasItsOwn(t *testing.T) {
 	s := described(t, secured+",", "GET /health", `GET /livez "security": []`, "GET /admin/a")
-	if got, want := summary(t, s), "/*, GET /livez open"; got != want {
+	if got, want := summary(t, s), "/*, # /admin/* admin, GET /livez open"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
@@ -187,14 +264,20 @@ func TestTheRunningServiceShowsItsHealthCheck(t *testing.T) {
 		{"with a check of its own", "GET /health", Response{Status: 401}, Response{Status: 404}, true, false},
 	} {
 		s := described(t, "", c.operation)
-		s.Probe = func(path string) Response {
+		s.Probe = func(_, path string) Response {
 			if path == "/health" {
 				return c.health
 			}
 			return c.others
 		}
 		open := strings.Contains(summary(t, s), "GET /health open")
-		checked := strings.Contains(string(must.Get(write(s)).API), "health: {path: /health}")
+		files := must.Get(write(s))
+		checked := strings.Contains(string(files.API), "health: {path: /health}")
+		notes := strings.Join(files.Notes, "\n")
+		if strings.Contains(notes, "GET /health returned 401") != (c.open && !c.checked) ||
+			strings.Contains(notes, "no health check") == c.open {
+			t.Errorf("%s: init says: %s", c.name, notes)
+		}
 		if open != c.open || checked != c.checked {
 			t.Errorf("%s: it is open: %t, and the gateway checks it: %t", c.name, open, checked)
 		}

@@ -54,6 +54,7 @@ func Describe(from string, text []byte) (*Description, error) {
 			if !slices.Contains(methods, o.Key()) {
 				continue
 			}
+			d.FastAPI = d.FastAPI || slices.ContainsFunc(o.Get("responses").Members(), isFastAPIResponse)
 			parameters := slices.Concat(item.Get("parameters").List(), o.Get("parameters").List())
 			d.Operations = append(d.Operations, Operation{
 				Method:     strings.ToUpper(o.Key()),
@@ -77,6 +78,11 @@ func parse(from string, text []byte) (draft.Value, error) {
 
 func isFastAPI(root draft.Value) bool {
 	return root.Get("components").Get("schemas").Get("HTTPValidationError").Exists()
+}
+
+// isFastAPIResponse recognises a service that takes no input yet, and so lacks the schema of its validation errors.
+func isFastAPIResponse(response draft.Value) bool {
+	return response.Get("description").Text() == "Successful Response"
 }
 
 // firstServer returns the URL of the first server with the defaults of its variables, or an empty one.
@@ -155,7 +161,9 @@ func (r references) takesFile(body draft.Value) bool {
 		mediaType := strings.ToLower(content.Key())
 		schema := r.resolve(content.Get("schema"))
 		isFile := fileType.MatchString(mediaType) || schema.Get("format").Text() == "binary"
-		if isFile || strings.HasPrefix(mediaType, "multipart/") && r.hasFile(schema) {
+		// FastAPI documents a model in Form() as URL-encoded, even if it has a file.
+		isForm := strings.HasPrefix(mediaType, "multipart/") || mediaType == "application/x-www-form-urlencoded"
+		if isFile || isForm && r.hasFile(schema) {
 			return true
 		}
 	}

@@ -123,6 +123,8 @@ func TestAfterInitWithAnIssuerOnlyTenantsReachTheService(t *testing.T) {
 		{app: "with_upload"},
 		{app: "with_upload", rootPath: "/api", root: "/api"},
 		{app: "with_root_path", root: "/api"},
+		{app: "with_unlisted_root_path", root: "/api"},
+		{app: "with_servers", root: "/api"},
 		{app: "mounted", rootPath: "/v1", document: "/api/openapi.json", root: "/v1/api"},
 		{app: "document_outside", root: "/api"},
 	} {
@@ -142,6 +144,7 @@ func TestAfterInitWithAnIssuerOnlyTenantsReachTheService(t *testing.T) {
 			client := g.Client(t)
 			client.Get(c.root + "/items").Want(http.StatusUnauthorized)
 			client.Get(c.root+"/items", token).Want(http.StatusOK)
+			client.Get(c.root+"/admin/undocumented", token).Want(http.StatusForbidden)
 			if c.root != "" {
 				client.Get("/items", token).Want(http.StatusNotFound)
 			}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"net/url"
 	"os"
 	"os/exec"
@@ -30,15 +31,15 @@ func TestInitFailsWithAMessageOrOpensOnlyHealthChecks(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { play(t, seed, &seen) })
 	}
 	t.Logf("%+v", seen)
-	if seen.cases >= 24 && min(seen.failures, seen.healthChecks, seen.admins, seen.opened) == 0 {
+	if seen.cases >= 24 && min(seen.failures, seen.healthChecks, seen.admins, seen.hiddenAdmins, seen.opened) == 0 {
 		t.Errorf("the cases lack a kind: %+v", seen)
 	}
 }
 
 // counts say what the cases have covered.
 type counts struct {
-	cases, failures              int
-	healthChecks, admins, opened int // requests that have reached such a handler, and were allowed to
+	cases, failures                            int
+	healthChecks, admins, hiddenAdmins, opened int // requests that have reached such a handler, and were allowed to
 }
 
 // sluice runs the binary in a folder.
@@ -54,6 +55,18 @@ func sluice(t *testing.T, dir, input string, args ...string) (said string, code 
 }
 
 var comments = regexp.MustCompile(`(?m)^( +)# (burst:|capacity:|validate:|- \{)`)
+
+// offeredUpload matches the comment with an admin's route for an upload, and the text with which such a route begins.
+var offeredUpload = regexp.MustCompile(`(?m)^  # (- \{path: .*, service: unqueued,)`)
+
+// uncomment returns the file with all its comments as settings. As the file advises, it deletes the routes for uploads
+// that these replace.
+func uncomment(api string) string {
+	for _, found := range offeredUpload.FindAllStringSubmatch(api, -1) {
+		api = regexp.MustCompile(`(?m)^  `+regexp.QuoteMeta(found[1])+`.*\n`).ReplaceAllString(api, "")
+	}
+	return comments.ReplaceAllString(api, "$1$2")
+}
 
 func play(t *testing.T, seed uint64, seen *counts) {
 	s := generate(seed)
@@ -87,7 +100,7 @@ func play(t *testing.T, seed uint64, seen *counts) {
 
 	j := judge{t: t, scenario: s, dir: dir, token: testkit.Bearer(token), random: rand.New(rand.NewPCG(seed, 1)), seen: seen}
 	j.asWritten()
-	must.Do(os.WriteFile(filepath.Join(dir, "api.yaml"), comments.ReplaceAll(api, []byte("$1$2")), 0o600))
+	must.Do(os.WriteFile(filepath.Join(dir, "api.yaml"), []byte(uncomment(string(api))), 0o600))
 	j.uncommented()
 }
 
@@ -164,6 +177,10 @@ func (j *judge) asWritten() {
 			j.t.Errorf("a customer's %s reaches %+v", request, o)
 		}
 	}
+	document := client.Get((&url.URL{Path: j.root + "/openapi.json"}).EscapedPath(), j.token)
+	if document.Status != http.StatusOK {
+		j.t.Errorf("the token gets %d for a path that the service has: %s", document.Status, document.Body)
+	}
 	response := client.Get((&url.URL{Path: j.root + "/added/next/week/0"}).EscapedPath(), j.token)
 	tenant, quota := response.Header.Get("Tenant"), response.Header.Get("X-RateLimit-Limit")
 	if tenant != j.tenant || quota != j.quota {
@@ -180,15 +197,17 @@ func (j *judge) uncommented() {
 	client := j.start(cmp.Or(staff, "staff"), foreignVariable, besideOpenRoute)
 	for request, o := range j.reached(client) {
 		j.seen.opened++
-		if j.isSecured(o) || j.isUnguardedAdmin(o) {
+		if j.isSecured(o) || o.isAdmin() || o.hidden {
 			j.t.Errorf("without the comments, a stranger's %s reaches %+v", request, o)
 		}
 	}
 	for request, o := range j.reached(client, j.token) {
 		switch {
-		case !j.isUnguardedAdmin(o):
+		case !o.isAdmin():
 		case staff == "":
 			j.t.Errorf("without the comments, a customer's %s reaches %+v", request, o)
+		case o.hidden:
+			j.seen.hiddenAdmins++
 		default:
 			j.seen.admins++
 		}

@@ -9,9 +9,10 @@
 // FastAPI does, and looks at which handlers run:
 //
 //   - For a stranger, only health checks do.
-//   - For a customer, no admin's handler without security does, although the token has the admins' permission.
+//   - For a customer, no admin's handler without security does, although the token has the admins' permission. That
+//     includes those below /admin and the operations' shared prefix that the document lacks.
 //   - The token gets its tenant and the quota of its tier.
 //
-// The judge then uncomments all routes and settings. The file must still pass, and a stranger must reach no handler
-// with security, and none of an admin.
+// The judge then uncomments all routes and settings. The file must still pass. A stranger must reach no handler with
+// security and no hidden one, and only staff may reach an admin's.
 package apifile

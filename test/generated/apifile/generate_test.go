@@ -32,12 +32,15 @@ type operation struct {
 	method, path string
 	security     string // required, optional, none, or empty for that of the document
 	upload       bool
+	hidden       bool // the document lacks it, like that of a hidden router or a mounted application
 }
 
 // scenario is a service, and a token for it.
 type scenario struct {
 	root       string
-	secured    bool // by default
+	onlyInDocs bool   // the root is only in the document's servers, and the service does not serve it
+	prefix     string // of all documented operations but health checks
+	secured    bool   // by default
 	operations []operation
 
 	issuerPath string
@@ -69,16 +72,19 @@ func generate(seed uint64) scenario {
 	g.secured = g.IntN(5) == 0
 	if g.IntN(3) == 0 {
 		g.root = "/" + g.text("shop", 6)
+		g.onlyInDocs = g.plain && g.IntN(2) == 0
 	}
+	g.prefix = pick(g, "", "", "", "/v2", "/rest/v2")
 	for range 1 + g.IntN(14) {
 		g.addPath()
 	}
+	g.addHiddenPaths()
 	g.addToken()
 	return g.scenario
 }
 
 func (g *generator) addPath() {
-	path := ""
+	path := g.prefix
 	for range 1 + g.IntN(3) {
 		path += "/" + g.text(pick(g, segments...), 6)
 	}
@@ -91,8 +97,38 @@ func (g *generator) addPath() {
 	}
 	for _, method := range slices.Compact([]string{pick(g, methods...), pick(g, methods...)}) {
 		security := pick(g, "", "", "", "required", "required", "optional", "none")
-		g.operations = append(g.operations, operation{method, path, security, method == "POST" && g.IntN(2) == 0})
+		g.operations = append(g.operations, operation{
+			method: method, path: path, security: security, upload: method == "POST" && g.IntN(2) == 0,
+		})
 	}
+}
+
+// addHiddenPaths adds admin areas where the document has none, and other handlers that it lacks. They come first, so no
+// documented one takes their requests.
+func (g *generator) addHiddenPaths() {
+	bases := []string{""}
+	// A document may not show where its prefix ends: the next segment could be a part of it, or a health check.
+	unclear := g.documents(g.prefix+"/api") || g.documents(g.prefix+"/health")
+	if g.prefix != "" && g.documents(g.prefix) && !unclear {
+		bases = append(bases, g.prefix)
+	}
+	var hidden []operation
+	for _, base := range bases {
+		paths := []string{"/metrics"}
+		if !g.documents(base + "/admin") {
+			paths = append(paths, "/admin", pick(g, "/admin/", "/admin/report", "/admin/{id}", "/admin/users/{id}"))
+		}
+		for _, path := range paths {
+			o := operation{method: pick(g, methods...), path: base + path, security: "none", hidden: true}
+			hidden = append(hidden, o)
+		}
+	}
+	g.operations = append(hidden, g.operations...)
+}
+
+// documents reports whether the document has a path that begins with a text.
+func (g *generator) documents(text string) bool {
+	return slices.ContainsFunc(g.operations, func(o operation) bool { return strings.HasPrefix(o.path, text) })
 }
 
 func (g *generator) addToken() {
@@ -135,6 +171,9 @@ func (g *generator) addToken() {
 	}
 }
 
+// escapeURLSyntax keeps a root the path of its URL, and leaves all other syntax as it is.
+var escapeURLSyntax = strings.NewReplacer("?", "%3F", "%2F", "%252F").Replace
+
 // document returns the OpenAPI document, with the paths in the order of the handlers.
 func (s scenario) document() string {
 	text := func(v any) string { return string(must.Get(json.Marshal(v))) }
@@ -142,7 +181,10 @@ func (s scenario) document() string {
 	var order []string
 	items := map[string]map[string]any{}
 	for _, o := range s.operations {
-		described := map[string]any{}
+		if o.hidden {
+			continue
+		}
+		described := map[string]any{"responses": json.RawMessage(`{"200": {"description": "Successful Response"}}`)}
 		security := map[string][]any{"required": {bearer}, "optional": {bearer, struct{}{}}, "none": {}}
 		if o.security != "" {
 			described["security"] = security[o.security]
@@ -165,7 +207,7 @@ func (s scenario) document() string {
 		document["security"] = []any{bearer}
 	}
 	if s.root != "" {
-		document["servers"] = []any{map[string]string{"url": s.root}}
+		document["servers"] = []any{map[string]string{"url": escapeURLSyntax(s.root)}}
 	}
 	return text(document)
 }
@@ -174,13 +216,13 @@ func (s scenario) isSecured(o operation) bool {
 	return o.security == "required" || o.security == "" && s.secured
 }
 
+func (o operation) isAdmin() bool { return slices.Contains(strings.Split(o.path, "/"), "admin") }
+
 // isUnguardedAdmin reports whether an admin's handler relies on the gateway.
-func (s scenario) isUnguardedAdmin(o operation) bool {
-	return !s.isSecured(o) && slices.Contains(strings.Split(o.path, "/"), "admin")
-}
+func (s scenario) isUnguardedAdmin(o operation) bool { return o.isAdmin() && !s.isSecured(o) }
 
 func (s scenario) isHealthCheck(o operation) bool {
 	const fromSegments = "/health/ /api/health/ /api/api/health /api/api/health/"
-	named := slices.Contains(append(strings.Fields(fromSegments), healthPaths...), o.path)
+	named := slices.Contains(append(strings.Fields(fromSegments), healthPaths...), strings.TrimPrefix(o.path, "/v2"))
 	return named && !s.isSecured(o) && (o.method == "GET" || o.method == "HEAD")
 }

@@ -39,7 +39,7 @@ func startIssuer(t *testing.T, s scenario) (token string) {
 
 var parameter = regexp.MustCompile(`\{[a-zA-Z_]\w*\}`)
 
-// startService serves the scenario like FastAPI with a root_path. The first handler that matches runs, and names its
+// startService serves the scenario like FastAPI. The first handler that matches runs, and names its
 // index in the header Handler. Every response has the tenant that the service got.
 func startService(t *testing.T, s scenario) (url string) {
 	var patterns []*regexp.Regexp
@@ -55,18 +55,26 @@ func startService(t *testing.T, s scenario) (url string) {
 			t.Errorf("init has sent a credential to %s", r.URL)
 		}
 		w.Header().Set("Tenant", r.Header.Get("X-Tenant-ID"))
-		path := strings.TrimPrefix(r.URL.Path, s.root)
+		path := r.URL.Path
+		if !s.onlyInDocs {
+			path = strings.TrimPrefix(path, s.root)
+		}
 		if path == "/openapi.json" {
 			io.WriteString(w, s.document())
 			return
 		}
+		status := http.StatusNotFound
 		for i, o := range s.operations {
-			if o.method == r.Method && patterns[i].MatchString(path) {
+			if !patterns[i].MatchString(path) {
+				continue
+			}
+			if o.method == r.Method {
 				w.Header().Set("Handler", strconv.Itoa(i))
 				return
 			}
+			status = http.StatusMethodNotAllowed
 		}
-		http.NotFound(w, r)
+		w.WriteHeader(status)
 	}))
 	t.Cleanup(server.Close)
 	return server.URL

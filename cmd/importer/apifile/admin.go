@@ -1,0 +1,65 @@
+package apifile
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// adminPrefix matches a pattern up to its first segment admin.
+var adminPrefix = regexp.MustCompile(`(?i)^(.*?/admin)(/|$)`)
+
+// adminPrefixes returns the patterns of the admin areas. A closed one has an operation that names no credential, so the
+// service may not check who calls it. The usual places are closed even if the document has nothing there, because it
+// lacks mounted applications, hidden routers and next week's paths. In a secured one, every operation has security.
+func adminPrefixes(operations []operation) (closed, secured []string) {
+	for _, o := range operations {
+		switch found := adminPrefix.FindStringSubmatch(o.pattern); {
+		case found == nil:
+		case o.Secured:
+			secured = append(secured, found[1]+"/*")
+		default:
+			closed = append(closed, found[1]+"/*")
+		}
+	}
+	for _, base := range []string{"", sharedPrefix(operations)} {
+		usual := adminPrefix.FindStringSubmatch(base + "/admin")[1] + "/*"
+		if !slices.Contains(secured, usual) {
+			closed = append(closed, usual)
+		}
+	}
+	isClosed := func(prefix string) bool {
+		return slices.ContainsFunc(closed, func(wide string) bool { return covers(wide, prefix) })
+	}
+	return closed, slices.DeleteFunc(secured, isClosed)
+}
+
+// apiPrefix matches a path up to its last segment that is api or a version.
+var apiPrefix = regexp.MustCompile(`^(.*/(?:api|v\d+))(/|$)`)
+
+// sharedPrefix returns the path below which all operations are, such as /api/v1, or "". Health checks and / do not
+// count.
+func sharedPrefix(operations []operation) string {
+	var paths []string
+	for _, o := range operations {
+		if o.pattern != "/" && !healthPath.MatchString(o.pattern) {
+			literal, _, _ := strings.Cut(o.pattern, "/{")
+			paths = append(paths, strings.TrimSuffix(literal, "/"))
+		}
+	}
+	if len(paths) == 0 {
+		return ""
+	}
+	parent := func(path string) string { return path[:max(0, strings.LastIndex(path, "/"))] }
+	prefix := paths[0]
+	for slices.ContainsFunc(paths, func(path string) bool { return !strings.HasPrefix(path+"/", prefix+"/") }) {
+		prefix = parent(prefix)
+	}
+	if found := apiPrefix.FindStringSubmatch(prefix); found != nil {
+		return found[1]
+	}
+	if slices.Max(paths) == prefix {
+		return parent(prefix) // it names the only resource, as /items does in /items/{id}
+	}
+	return prefix
+}
