@@ -23,13 +23,15 @@ func printPages(cmd *cobra.Command, a api) {
 	writePages(cmd.OutOrStdout(), alerts)
 }
 
-// writePages writes the alerts that page. An outage comes first, whatever its severity.
+// writePages writes the alerts that page. An outage comes first, whatever its severity. An alert that is still held
+// back after its cause has ended is left out, because nobody was paged for it.
 func writePages(w io.Writer, active []alert.View) {
 	var outages, others []*alert.View
 	for i := range active {
 		switch v := &active[i]; {
 		case v.Kind == alert.Outage:
 			outages = append(outages, v)
+		case v.Cause != "" && !slices.ContainsFunc(active, func(cause alert.View) bool { return cause.Rule == v.Cause }):
 		case v.Severity == "page":
 			others = append(others, v)
 		}

@@ -18,7 +18,10 @@ func TestStatusListsEveryPageAndNoTicket(t *testing.T) {
 		view("node_lost", "page", "node gw-3 is down", "sluice status"),
 		view("outage", "ticket", "3 of 4 customers", "sluice logs"),
 		view("p99", "ticket", "route a is slow", "sluice logs"),
+		view("upstream_down", "page", "an instance is down", ""),
+		view("mine", "page", "its cause has ended", ""),
 	}
+	active[6].Cause = "disk"
 	active[0].Cause = "upstream_down"
 	active[1].State, active[1].Silenced = alert.Recovering, true
 	var out strings.Builder
@@ -33,6 +36,8 @@ error_rate, recovering, silenced: route b� fails
 next: sluice logs --route b
 
 node_lost: node gw-3 is down
+
+upstream_down: an instance is down
 
 `
 	if out.String() != want {

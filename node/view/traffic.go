@@ -78,11 +78,13 @@ type TrafficResponse struct {
 	ChecksKnown time.Duration `json:"checks_known,omitempty"` // see [Traffic.checksKnown]; 0 from 0.5.0
 
 	Customers *outage.Report `json:"customers,omitempty"`
+
+	KnowsWidespread bool `json:"knows_widespread,omitempty"` // 0.10.0 drops an alert rule with that option
 }
 
 func (t *Traffic) local(_ context.Context, q *TrafficRequest) *TrafficResponse {
 	now := time.Now().Truncate(time.Second) // the data up to this second is complete
-	a := &TrafficResponse{Skip: q.Skip, ChecksKnown: t.checksKnown(now)}
+	a := &TrafficResponse{Skip: q.Skip, ChecksKnown: t.checksKnown(now), KnowsWidespread: true}
 	checks := t.checks
 	if q.NoHealthChecks {
 		checks = new(series.Store)

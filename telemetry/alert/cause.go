@@ -17,7 +17,7 @@ func assignCauses(alerts map[string]*Alert, services map[string]string, m *Measu
 		if !causes(b, a, services, tenants) {
 			return false
 		}
-		if b.subject() == "operation" && m.narrow.tickets[a.ID] {
+		if m.narrow.tickets[a.ID] && (b.subject() == "operation" || b.Kind == ErrorRate && b.State == Pending) {
 			return false // only this ticket names the tenant whose failures page nobody
 		}
 		if b.subject() == "tenant" && a.subject() == "operation" {

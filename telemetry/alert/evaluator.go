@@ -82,6 +82,7 @@ type Evaluator struct {
 	pastsFor        *Config                // whose rules chose the series in pasts
 	nextBaselineTry time.Time              // when to query an hour's traffic again
 	beyondSince     map[string]time.Time   // by id, of the alerts that met their condition at the last evaluation
+	streaks         map[string]streak      // by the id of a route's alert, at the last evaluation
 }
 
 // New returns an evaluator that does nothing before Run. All other methods need a configuration: see
@@ -113,6 +114,8 @@ func (e *Evaluator) Run(ctx context.Context) error {
 		if now.Sub(paused) >= catchUpTime && e.o.IsLeader() {
 			e.evaluate(ctx, c)
 			all.notify(ctx, c)
+		} else {
+			e.beyondSince, e.streaks = nil, nil // they may be broken before this node evaluates again
 		}
 	}
 	return ctx.Err()
@@ -145,7 +148,7 @@ func (e *Evaluator) evaluate(ctx context.Context, c *Config) {
 	e.addPasts(c, measured, now)
 	e.outliers.Store(newOutliers(measured.Signals))
 	known := decode[Alert](e.o.Replicated.All(alertKind))
-	measured.narrow = e.findNarrowFaults(c, measured, known)
+	measured.narrow = e.findNarrowFaults(c, measured, known, now)
 	next := map[string]*Alert{} // by id; nil: there is no alert any more
 	truncated := ""
 	for i := range c.Rules {

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// holdBack sets the causes of the next alerts. An alert whose cause has gone stays held back unless it would fire by
-// itself now. After a repair, it may be recovering, or a few usual errors may keep it above its clear threshold, and
-// receivers would take it for a new fault.
+// holdBack sets the causes of the next alerts. An alert whose cause has gone stays held back until it meets its
+// condition. After a repair, it may be recovering, or a few usual errors may keep it above its clear threshold, and
+// receivers would take it for a new fault. So few failures that they may be chance must also last for the rule's time.
 func (e *Evaluator) holdBack(c *Config, m *Measurements, known, next map[string]*Alert, now time.Time) {
 	e.beyondSince = beyondSince(e.beyondSince, next, now)
-	wouldFire := func(a *Alert) bool {
+	isDue := func(a *Alert) bool {
 		i := slices.IndexFunc(c.Rules, func(r Rule) bool { return r.Name == a.Rule })
-		return a.isBeyond && now.Sub(e.beyondSince[a.ID]) >= c.Rules[i].Fire.For
+		return a.isBeyond && (!a.mayBeChance || now.Sub(e.beyondSince[a.ID]) >= c.Rules[i].Fire.For)
 	}
 	// Nobody is notified of such a leftover, so it must not explain other alerts. These may then be leftovers, too.
 	for hasNewLeftovers := true; hasNewLeftovers; {
@@ -21,7 +21,7 @@ func (e *Evaluator) holdBack(c *Config, m *Measurements, known, next map[string]
 		for id, was := range known {
 			a := next[id]
 			wasHeldBack := was.isFiring() && was.Cause != ""
-			if wasHeldBack && a != nil && a.isFiring() && a.Cause == "" && !wouldFire(a) {
+			if wasHeldBack && a != nil && a.isFiring() && a.Cause == "" && !isDue(a) {
 				leftover := *a
 				leftover.Cause, leftover.isLeftover = was.Cause, true
 				next[id] = &leftover

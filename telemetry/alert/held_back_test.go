@@ -32,6 +32,36 @@ func TestAFaultThatOutlivesItsCauseIsSent(t *testing.T) {
 	p.expect(t, 6*time.Minute, "resolved error_rate route=api", "firing tenant_errors route=api, tenant=small")
 }
 
+func TestBurstsOfFailuresAfterTheCauseAreSent(t *testing.T) {
+	all := &flow{"acme", "api", "", 120, time.Millisecond, 1}
+	p := newPlatform(t, 1, all)
+	p.signals = []Signal{{UpstreamDown, map[string]string{"service": "app"}, 1}}
+	p.expect(t, 200*time.Second, "firing upstream_down service=app")
+	p.signals = nil
+	var sent []string
+	for range 2 {
+		all.failing = 1
+		sent = append(sent, p.pass(t, 40*time.Second)...)
+		all.failing = 0
+		sent = append(sent, p.pass(t, 80*time.Second)...)
+	}
+	if !slices.Equal(sent, []string{"resolved upstream_down service=app", "firing error_rate route=api"}) {
+		t.Errorf("sent %q", sent)
+	}
+}
+
+func TestAHeldBackPageEndsWhenOnlyOneTenantStillFails(t *testing.T) {
+	others := &flow{"b", "api", "", 180, time.Millisecond, 1}
+	p := newPlatform(t, 1, &flow{"a", "api", "", 60, time.Millisecond, 1}, others)
+	p.signals = []Signal{{UpstreamDown, map[string]string{"service": "app"}, 1}}
+	p.expect(t, 200*time.Second, "firing upstream_down service=app")
+	p.signals, others.failing = nil, 0
+	p.expect(t, 4*time.Minute, "resolved upstream_down service=app", "firing tenant_errors route=api, tenant=a")
+	if slices.ContainsFunc(p.List(), func(v View) bool { return v.Rule == ErrorRate && v.isOpen() }) {
+		t.Error("error_rate is still open")
+	}
+}
+
 // The route stays between its thresholds, so its own alert is never sent.
 func TestAnAlertThatStaysHeldBackHoldsNoOtherBack(t *testing.T) {
 	small, large := &flow{"small", "api", "", 200, time.Millisecond, 1}, &flow{"large", "api", "", 6000, time.Millisecond, 1}

@@ -165,6 +165,8 @@ type Sample struct {
 
 	Customers *Customers // of an outage
 	isNarrow  bool       // it begins no alert: see [narrowFaults]
+	isOverdue bool       // its alert fires at once: likewise
+	failures  uint64     // how many of the requests got a 5xx
 
 	ReportedBy string // see [Alert.ReportedBy]
 }
@@ -184,7 +186,8 @@ func (r *Rule) samples(l *Measurements, baselineRate float64) (samples []Sample)
 	}
 	add := func(p *series.Point, labels map[string]string) {
 		if v, ok := r.value(p, report.Covered, baselineRate); ok {
-			samples = append(samples, Sample{Labels: clipped(labels), Value: v, Covered: report.Covered})
+			samples = append(samples,
+				Sample{Labels: clipped(labels), Value: v, Covered: report.Covered, failures: p.Classes[series.Class5xx]})
 		}
 	}
 	if seriesOf[r.By] == series.Total {

@@ -62,7 +62,7 @@ type Alert struct {
 	tenantName   string
 
 	// Not stored, and only for the evaluation that has returned the alert: see [Evaluator.holdBack].
-	isBeyond, isLeftover bool
+	isBeyond, mayBeChance, isLeftover bool
 }
 
 // isFiring reports whether receivers regard the alert as firing.
@@ -81,7 +81,8 @@ func (r *Rule) next(was *Alert, labels map[string]string, s *Sample, now time.Ti
 	next.Share = r.Share
 	beyond := s != nil && r.Fire.Matches(s.Value) && !s.Customers.areTooFew() && !s.isNarrow
 	next.isBeyond = beyond
-	clear, clearFor := s == nil || r.Clear.Matches(s.Value), r.Clear.For
+	next.mayBeChance = beyond && r.Kind == ErrorRate && s.failures < leastFailures
+	clear, clearFor := s == nil || s.isNarrow || r.Clear.Matches(s.Value), r.Clear.For
 	if !clear && s.Customers.areTooFew() && !r.Fire.Matches(s.Value) {
 		clear, clearFor = true, max(clearFor, leftoverTime)
 	}
@@ -109,7 +110,7 @@ func (r *Rule) next(was *Alert, labels map[string]string, s *Sample, now time.Ti
 	}
 	if next.State == Pending {
 		switch {
-		case beyond && now.Sub(next.Since) >= r.Fire.For:
+		case beyond && (s.isOverdue || now.Sub(next.Since) >= r.Fire.For):
 			to(Firing)
 			next.Fired, next.Ended = now, time.Time{}
 		case beyond:
@@ -167,7 +168,7 @@ func (r *Rule) evaluate(
 		if _, seen := next[id]; seen {
 			continue // a tenant that has two samples, or long labels that are equal after they were cut
 		}
-		s.isNarrow = measured.narrow.routes[id]
+		s.isNarrow, s.isOverdue = measured.narrow.routes[id], measured.narrow.overdue[id]
 		if known[id] == nil && kept >= maxPerRule {
 			complete = false
 			continue

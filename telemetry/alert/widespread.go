@@ -2,6 +2,7 @@ package alert
 
 import (
 	"slices"
+	"time"
 
 	"sluice/telemetry/series"
 )
@@ -13,19 +14,47 @@ import (
 // leastFailures is how many requests of a route must fail within the period of such a rule.
 const leastFailures = 5
 
+// leastServed is how many successes other tenants need within that period to count as served. A probe has fewer.
+const leastServed = 5
+
 // tenantErrors is the name of the rule whose ticket takes the place of such a rule's alert.
 const tenantErrors = "tenant_errors"
 
 // narrowFaults are the faults of one evaluation that are not widespread. The keys are the ids of alerts.
 type narrowFaults struct {
 	routes  map[string]bool   // alerts that must not begin, although they are beyond their threshold
-	tickets map[string]bool   // alerts of the tenants that are the only reason for that
+	overdue map[string]bool   // alerts that must fire now, because no ticket has taken their place
+	tickets map[string]bool   // alerts of tenants that take the place of a route's
 	samples map[string]Sample // of such tenants, which may have fewer requests than their rule needs
 }
 
+// streak is a time in which a route has been beyond its threshold at every evaluation, with enough failures.
+type streak struct {
+	since  time.Time
+	excuse string // the id of the ticket of the last tenant without which the rule did not hold; "": there was none
+}
+
+// isReported reports whether the ticket of the excuse has fired, or has been pending for nearly the whole streak. That
+// is not so if a fault for all hits one tenant after the other.
+func (s streak) isReported(r *Rule, ticket *Alert, now time.Time) bool {
+	pendingSince := now
+	if ticket.isOpen() {
+		if ticket.isFiring() {
+			return true
+		}
+		pendingSince = ticket.Since
+	}
+	return s.excuse != "" && pendingSince.Sub(s.since) <= r.Fire.For/4
+}
+
 // findNarrowFaults applies the option widespread of all rules.
-func (e *Evaluator) findNarrowFaults(c *Config, m *Measurements, known map[string]*Alert) narrowFaults {
-	found := narrowFaults{map[string]bool{}, map[string]bool{}, map[string]Sample{}}
+func (e *Evaluator) findNarrowFaults(c *Config, m *Measurements, known map[string]*Alert, now time.Time) narrowFaults {
+	found := narrowFaults{map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]Sample{}}
+	before := e.streaks
+	e.streaks = map[string]streak{}
+	ticketsAreSilenced := slices.ContainsFunc(e.Silences(), func(s Silence) bool {
+		return s.Rule == tenantErrors && len(s.Labels) == 0
+	})
 	for i := range c.Rules {
 		r := &c.Rules[i]
 		report := m.Reports[r.Over]
@@ -44,16 +73,28 @@ func (e *Evaluator) findNarrowFaults(c *Config, m *Measurements, known map[strin
 			isSent := known[id] != nil && known[id].isFiring() && known[id].Cause == ""
 			mayBegin := r.Fire.Matches(share) && !isSent
 			f := failuresOf(report, key)
-			ticketID, ticket := c.ticketFor(f.worst, m)
+			ticketID, ticket := c.ticketFor(f.worst, m, r.Fire.For)
+			mayExcuse := false
 			switch {
 			case mayBegin && f.all < leastFailures:
 				found.routes[id] = true
-			case mayBegin && ticket.isDue && f.areOneTenants(r) && !e.admitsVisitors(key.Name):
-				found.routes[id] = true
-				found.tickets[ticketID] = true
+			case mayBegin:
+				s, ok := before[id]
+				if !ok {
+					s.since = now
+				}
+				mayExcuse = ticket.isDue && f.areMostlyOneTenants() && !ticketsAreSilenced && !e.admitsVisitors(key.Name)
+				isExcused := mayExcuse && f.spareOthers(r)
+				if isExcused {
+					s.excuse = ticketID
+				}
+				e.streaks[id] = s
+				found.tickets[s.excuse] = true
+				found.overdue[id] = now.Sub(s.since) >= r.Fire.For && !s.isReported(r, known[s.excuse], now)
+				found.routes[id] = isExcused && !found.overdue[id]
 			}
 			// A ticket that has begun lasts as long as the route's alert would, so it survives a varying share.
-			if ticket.hasValue && (found.tickets[ticketID] || known[ticketID].isOpen()) {
+			if ticket.hasValue && (mayExcuse || known[ticketID].isOpen()) {
 				found.samples[ticketID] = ticket.Sample
 			}
 		}
@@ -94,14 +135,13 @@ func failuresOf(report *series.Report, route series.Key) routeFailures {
 	return f
 }
 
-// areOneTenants reports whether one tenant has more than half of the failures, and the rule does not hold without it.
-// The rest is compared only with the successes of other tenants, so that no stranger can dilute it.
-func (f routeFailures) areOneTenants(r *Rule) bool {
+func (f routeFailures) areMostlyOneTenants() bool { return f.ofWorst > f.all-f.ofWorst }
+
+// spareOthers reports whether other tenants are served, and the rule does not hold without the worst one. The rest of
+// the failures is compared only with the successes of other tenants, so that no stranger can dilute it.
+func (f routeFailures) spareOthers(r *Rule) bool {
 	rest := f.all - f.ofWorst
-	if f.ofWorst <= rest || f.othersServed == 0 {
-		return false
-	}
-	return !r.Fire.Matches(float64(rest) / float64(rest+f.othersServed))
+	return f.othersServed >= leastServed && !r.Fire.Matches(float64(rest)/float64(rest+f.othersServed))
 }
 
 // ticketSample is what the rule tenant_errors measures for a tenant on a route.
@@ -112,8 +152,9 @@ type ticketSample struct {
 }
 
 // ticketFor returns the id and the sample of the alert of tenant_errors for a tenant on a route. The default rule needs
-// no minimum of requests here. One that an operator has written keeps its meaning, so it may have no ticket.
-func (c *Config) ticketFor(pair series.Key, m *Measurements) (id string, t ticketSample) {
+// no minimum of requests here. One that an operator has written keeps its meaning, so it may have no ticket, or
+// none within the time that a page would take.
+func (c *Config) ticketFor(pair series.Key, m *Measurements, within time.Duration) (id string, t ticketSample) {
 	i := slices.IndexFunc(c.Rules, func(r Rule) bool { return r.Name == tenantErrors && r.Kind == ErrorRate })
 	if i < 0 {
 		return "", t
@@ -125,8 +166,11 @@ func (c *Config) ticketFor(pair series.Key, m *Measurements) (id string, t ticke
 	}
 	if r.Source == "default" {
 		r.Requests = 1
+	} else if r.Fire.For > within {
+		return "", t
 	}
 	t.Labels, t.Covered = clipped(labelsOf(pair)), report.Covered
+	t.failures = pointOf(report, pair).Classes[series.Class5xx]
 	t.Value, t.hasValue = r.value(pointOf(report, pair), report.Covered, 0)
 	t.isDue = t.hasValue && r.Fire.Matches(t.Value)
 	return identify(r.Name, t.Labels), t

@@ -58,6 +58,8 @@ func TestWhichFailuresOfARoutePage(t *testing.T) {
 		"the others fail for more":     {traffic: []calls{{"a", 0, 0, 30}, {"b", 18, 0, 1}}, want: page},
 		"an account floods a fault":    {traffic: []calls{{"a", 0, 0, 9000}, {"b", 40, 0, 10}}, want: page},
 		"the only tenant":              {traffic: []calls{{"a", 50, 0, 30}}, want: page},
+		"beside a probe":               {traffic: []calls{{"a", 0, 0, 30}, {"probe", 4, 0, 0}}, want: page},
+		"beside five successes":        {traffic: []calls{{"a", 0, 0, 30}, {"b", 2, 0, 0}, {"c", 3, 0, 0}}, want: ticket},
 		"beside a scanner":             {traffic: []calls{{"a", 0, 0, 30}, {"", 0, 300, 0}}, want: page},
 		"beside anonymous successes":   {traffic: []calls{{"a", 0, 0, 30}, {"", 300, 0, 0}}, want: page},
 		"beside a tenant with 429":     {traffic: []calls{{"a", 0, 0, 30}, {"b", 0, 300, 0}}, want: page},
@@ -72,6 +74,7 @@ func TestWhichFailuresOfARoutePage(t *testing.T) {
 		"a rule of another name":       {bug, map[string]string{"mine": "error_rate by route > 5% for 2m severity page"}, "firing mine route=api"},
 		"no ticket is possible":        {bug, map[string]string{tenantErrors: "off"}, page},
 		"a written ticket applies":     {bug, map[string]string{tenantErrors: "error_rate by tenant,route > 50% for 2m"}, ticket},
+		"a written ticket is late":     {bug, map[string]string{tenantErrors: "error_rate by tenant,route > 5% for 30m"}, page},
 		"a written ticket does not":    {smallBug, map[string]string{tenantErrors: "error_rate by tenant,route > 50% for 2m"}, page},
 	} {
 		p := newPlatform(t, 1)
@@ -85,6 +88,52 @@ func TestWhichFailuresOfARoutePage(t *testing.T) {
 	p.o.AdmitsVisitors = func(route string) bool { return route == "api" }
 	if got := sentFor(t, p, bug); got != page {
 		t.Errorf("where a stranger may count as a tenant: sent %q, want %q", got, page)
+	}
+
+	for want, labels := range map[string]map[string]string{page: nil, "": {"tenant": "a"}} {
+		p := newPlatform(t, 1)
+		if err := p.Silence(&Silence{ID: "1", Rule: tenantErrors, Labels: labels, Until: p.now.Add(time.Hour)}); err != nil {
+			t.Fatal(err)
+		}
+		if got := sentFor(t, p, bug); got != want {
+			t.Errorf("with a silence for the tickets of %v: sent %q, want %q", labels, got, want)
+		}
+	}
+}
+
+func TestAFaultThatHitsOneTenantAfterTheOtherPages(t *testing.T) {
+	for _, steps := range []int{2, 3, 4} { // from one batch to the next; with 4, it lasts for two steps
+		batch := &flow{"", "api", "", 0, time.Millisecond, 1}
+		p := newPlatform(t, 1, batch, &flow{"reader", "api", "", 120, time.Millisecond, 0})
+		var sent []string
+		for step := range 8 {
+			batch.tenant, batch.perMinute = fmt.Sprint("t", step/steps), 0
+			if step%steps < steps/2 {
+				batch.perMinute = 120
+			}
+			sent = append(sent, p.pass(t, simulatedStep)...)
+		}
+		if !slices.Equal(sent, []string{"firing error_rate route=api"}) {
+			t.Errorf("with a batch every %d steps: sent %q", steps, sent)
+		}
+	}
+}
+
+func TestABriefFailureOfOthersBesideOneTenantsBugDoesNotPage(t *testing.T) {
+	for at := range 10 {
+		other := &flow{"other", "api", "", 60, time.Millisecond, 0}
+		p := newPlatform(t, 1, &flow{"a", "api", "", 60, time.Millisecond, 1}, other)
+		var sent []string
+		for step := range 18 {
+			other.failing = 0
+			if step == at {
+				other.failing = .4
+			}
+			sent = append(sent, p.pass(t, simulatedStep)...)
+		}
+		if !slices.Equal(sent, []string{"firing tenant_errors route=api, tenant=a"}) {
+			t.Errorf("with others' failures in step %d: sent %q", at, sent)
+		}
 	}
 }
 
@@ -124,8 +173,10 @@ type ledger struct {
 	steps [3]map[string][2]uint64 // served and failed, by tenant
 
 	// For how many evaluations each condition has held.
-	plain, widespread, excused int
-	culprit                    string // the tenant without which the rule does not hold
+	plain, five, widespread int
+
+	excuses []string       // while five has held, each change of the tenant without which the rule did not hold
+	failing map[string]int // for how many evaluations each tenant has had most failures, and more than 5 % of its own
 }
 
 func (l *ledger) beginStep() { l.steps = [3]map[string][2]uint64{{}, l.steps[0], l.steps[1]} }
@@ -145,11 +196,14 @@ func (l *ledger) evaluate() {
 			bad += n[1]
 		}
 	}
-	culprit := ""
+	culprit, failing := "", map[string]int{}
 	for tenant, own := range failed {
 		others := all - bad - served[""] - served[tenant]
-		if tenant != "" && 2*own > bad && others > 0 && 20*(bad-own) <= bad-own+others {
+		if tenant != "" && 2*own > bad && others >= 5 && 20*(bad-own) <= bad-own+others {
 			culprit = tenant
+		}
+		if 2*own > bad && 20*own > own+served[tenant] {
+			failing[tenant] = l.failing[tenant] + 1
 		}
 	}
 	extend := func(streak *int, holds bool) {
@@ -159,13 +213,15 @@ func (l *ledger) evaluate() {
 		}
 	}
 	isHigh := all >= 20 && 20*bad > all
-	if culprit != l.culprit {
-		l.excused = 0
-	}
-	l.culprit = culprit
+	l.failing = failing
 	extend(&l.plain, isHigh)
 	extend(&l.widespread, isHigh && bad >= 5 && culprit == "")
-	extend(&l.excused, isHigh && bad >= 5 && culprit != "")
+	extend(&l.five, isHigh && bad >= 5)
+	if l.five == 0 {
+		l.excuses = nil
+	} else if culprit != "" {
+		l.excuses = slices.Compact(append(l.excuses, culprit))
+	}
 }
 
 // generatedSite returns up to 30 tenants of very different sizes, whose requests fail for 1 %.
@@ -188,34 +244,44 @@ func TestGeneratedFaultsPageAsTheReferenceSays(t *testing.T) {
 			p, l := generatedSite(t, seed), new(ledger)
 			p.useRules(t, rules)
 			p.counted = l.count
-			streak := &l.widespread
-			if rules != nil {
-				streak = &l.plain
-			}
 			hit, failing := p.flows, []float64{.01, .08, .2, 1}[p.random.IntN(4)]
-			if p.random.IntN(2) == 0 {
+			turn := 0 // for how many steps the fault hits one tenant before the next
+			switch p.random.IntN(3) {
+			case 0:
 				hit = hit[p.random.IntN(min(3, len(hit))):][:1]
+			case 1:
+				hit, turn = hit[:min(4, len(hit))], 2+p.random.IntN(8)
 			}
 			var sent []string
 			for step := range 36 {
-				for _, f := range hit {
-					if step == 9 {
+				for i, f := range hit {
+					f.failing = .01
+					if step >= 9 && (turn == 0 || step/turn%len(hit) == i) {
 						f.failing = failing
 					}
 				}
 				l.beginStep()
 				sent = append(sent, p.pass(t, simulatedStep)...)
 				l.evaluate()
+				isOneBug := len(l.excuses) == 1 && l.failing[l.excuses[0]] >= l.five
+				must := l.widespread >= twoMinutes
+				may := must || l.five >= twoMinutes && !isOneBug
+				if rules != nil {
+					must, may = l.plain >= twoMinutes, l.plain >= twoMinutes
+				}
 				fires := slices.ContainsFunc(p.List(), func(v View) bool { return v.Rule == ErrorRate && v.isFiring() })
-				if due := *streak >= twoMinutes; fires != due {
-					t.Fatalf("seed %d, rules %v, step %d: the page fires: %t, want %t", seed, rules, step, fires, due)
+				if fires && !may || must && !fires {
+					t.Fatalf("seed %d, rules %v, step %d: the page fires: %t, with %+v", seed, rules, step, fires, l)
 				}
 				if fires {
 					break
 				}
-				ticket := "firing tenant_errors route=api, tenant=" + l.culprit
-				if l.excused > twoMinutes && !slices.Contains(sent, ticket) {
-					t.Fatalf("seed %d, step %d: only %s keeps the page back, and no ticket names it: %q", seed, step, l.culprit, sent)
+				// A ticket may begin one step later than the page would, and waits one step for others of its group.
+				if l.five >= twoMinutes+2 && !slices.ContainsFunc(l.excuses, func(tenant string) bool {
+					ticket := " tenant_errors route=api, tenant=" + tenant
+					return slices.Contains(sent, "firing"+ticket) || slices.Contains(sent, "recovering"+ticket)
+				}) {
+					t.Fatalf("seed %d, step %d: %v keep the page back, and no ticket names them: %q", seed, step, l.excuses, sent)
 				}
 			}
 		}

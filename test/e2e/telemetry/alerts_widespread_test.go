@@ -22,6 +22,7 @@ import (
 const widespreadConfig = `
 node: {name: "{{.Name}}", data_dir: "{{.Dir}}/data"}
 listeners: [{address: "{{.Listen}}"}]
+store: {url: "sqlite://{{.Shared}}/sluice.db"}
 waf: {mode: off}
 admin: {address: "{{.Admin}}", token: operator-0123456789abcdef}
 {{if .InCluster}}cluster: {bind: "{{.Gossip}}", join: [{{.Peers}}], secret: "{{.Secret}}"}{{end}}
@@ -52,7 +53,9 @@ func startOneBug(t *testing.T, rules string, releases ...string) *oneBug {
 	tokens := issuers.Start(t)
 	c := testkit.NewCluster(t, testkit.ClusterOptions{
 		Nodes: len(releases), Config: widespreadConfig,
-		Vars: map[string]any{"Upstream": service.URL, "Issuer": tokens.URL(), "Rules": rules, "InCluster": len(releases) > 1},
+		Vars: map[string]any{
+			"Upstream": service.URL, "Issuer": tokens.URL(), "Rules": rules, "InCluster": len(releases) > 1, "Shared": t.TempDir(),
+		},
 	})
 	for i, commit := range releases {
 		if commit != "" {
@@ -114,6 +117,25 @@ func TestTheEvaluatingNodeDecidesWhetherOneTenantsFailuresPage(t *testing.T) {
 	t.Parallel()
 	t.Run("0.10.0", func(t *testing.T) { startOneBug(t, "{}", testkit.Release010, "").await("api", alsoAPage) })
 	t.Run("this version", func(t *testing.T) { startOneBug(t, "{}", "", testkit.Release010).await("api", onlyATicket) })
+}
+
+func TestWidespreadIsNotStoredWhileAMemberCannotReadIt(t *testing.T) {
+	t.Parallel()
+	set := func(b *oneBug, condition string) (string, int) {
+		_, problems, code := cli.Run(t, "alert", "rule", "set", "error_rate", condition, "--reason", "test", "-c", b.nodes[1].Config)
+		return problems, code
+	}
+	const plain = "by route > 2% for 2m"
+	mixed := startOneBug(t, "{}", testkit.Release010, "")
+	if problems, code := set(mixed, plain+" widespread"); code == 0 || !strings.Contains(problems, "upgrade all nodes first") {
+		t.Errorf("beside 0.10.0: exit %d, %s", code, problems)
+	}
+	if problems, code := set(mixed, plain); code != 0 {
+		t.Errorf("without the word: exit %d, %s", code, problems)
+	}
+	if problems, code := set(startOneBug(t, "{}", "", ""), plain+" widespread"); code != 0 {
+		t.Errorf("after the upgrade: exit %d, %s", code, problems)
+	}
 }
 
 func TestTheGuidesLineRestoresTheErrorRateOf010(t *testing.T) {
