@@ -202,15 +202,30 @@ func examineRunningService(ctx context.Context, from string) (*apifile.Service, 
 		return nil, err
 	}
 	s.Strip = findPrefixToStrip(ctx, address)
-	if s.Strip == "" && s.Document.Server.Path == "" {
-		// With root_path_in_servers=False, only /docs shows the root path, a second way to the admin paths.
-		root, isDocument := strings.CutSuffix(documentOfDocsPage(ctx, found), found.Path)
-		if isDocument && root != "" && s.Probe(http.MethodGet, root+"/docs") == s.Probe(http.MethodGet, "/docs") {
-			s.Strip = root
+	if s.Strip == "" {
+		if s.Strip, err = rootOfDocsPage(ctx, s, found); err != nil {
+			return nil, err
 		}
 	}
 	if gatewayCanFetch(ctx, address) {
 		s.DocumentPath = found.RequestURI()
 	}
 	return s, nil
+}
+
+// rootOfDocsPage returns a root path that the service's document does not name, or "". With root_path_in_servers=False,
+// only /docs shows that second way to the admin paths.
+func rootOfDocsPage(ctx context.Context, s *apifile.Service, document *url.URL) (string, error) {
+	root, isDocument := strings.CutSuffix(documentOfDocsPage(ctx, document), document.Path)
+	inServers := strings.TrimRight(s.Document.Server.Path, "/")
+	switch {
+	case !isDocument || root == "" || root == inServers,
+		s.Probe(http.MethodGet, root+"/docs") != s.Probe(http.MethodGet, "/docs"):
+		return "", nil
+	case inServers == "":
+		return root, nil
+	}
+	return "", fmt.Errorf("the service has the root path %q, but the first URL in its document's servers has the path "+
+		"%q, so customers could get around the admin routes; remove root_path_in_servers=False from the application, "+
+		"or give both the same path", root, inServers)
 }

@@ -208,13 +208,22 @@ func TestInitWithATokenNeedsAServiceButNoDocument(t *testing.T) {
 }
 
 func TestInitFindsARootPathThatOnlyTheDocsPageShows(t *testing.T) {
-	for pages, want := range map[string]string{"/docs /api/docs": "path: /api/admin/*", "/docs": "path: /admin/*"} {
+	const both, cure = "/docs /api/docs", "remove root_path_in_servers=False"
+	for _, c := range []struct{ pages, server, want string }{
+		{both, "", "path: /api/admin/*"},
+		{both, "/", "path: /api/admin/*"},
+		{both, "/api/", "path: /api/admin/*"},
+		{both, "/v1", cure},
+		{both, "/api/v1", cure},
+		{"/docs", "", "path: /admin/*"},
+	} {
 		service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			switch {
-			case slices.Contains(strings.Fields(pages), r.URL.Path):
+			case slices.Contains(strings.Fields(c.pages), r.URL.Path):
 				io.WriteString(w, "<script>SwaggerUIBundle({url: '/api/openapi.json'})</script>")
 			case strings.TrimPrefix(r.URL.Path, "/api") == "/openapi.json":
-				io.WriteString(w, `{"openapi": "3.1.0", "paths": {"/admin/report": {"get": {}}}}`)
+				io.WriteString(w, `{"openapi": "3.1.0", "servers": [{"url": "https://api.acme.example`+c.server+`"}],
+					"paths": {"/admin/report": {"get": {}}}}`)
 			default:
 				http.NotFound(w, r)
 			}
@@ -222,8 +231,12 @@ func TestInitFindsARootPathThatOnlyTheDocsPageShows(t *testing.T) {
 		defer service.Close()
 		inFolderWith(t, nil)
 		_, _, err := initializeWithToken(t, service.URL, "--token", "-")
-		if text := filesOfFolder()["api.yaml"]; !strings.Contains(text, want) {
-			t.Errorf("%s: %v, and no %s in\n%s", pages, err, want, text)
+		text := filesOfFolder()["api.yaml"]
+		if err != nil && text == "" {
+			text = err.Error()
+		}
+		if !strings.Contains(text, c.want) {
+			t.Errorf("%+v: %v, and\n%s", c, err, text)
 		}
 	}
 }

@@ -22,7 +22,7 @@ func adminPrefixes(operations []operation) (closed, secured []string) {
 			closed = append(closed, found[1]+"/*")
 		}
 	}
-	for _, base := range []string{"", sharedPrefix(operations)} {
+	for _, base := range usualBases(operations) {
 		usual := adminPrefix.FindStringSubmatch(base + "/admin")[1] + "/*"
 		if !slices.Contains(secured, usual) {
 			closed = append(closed, usual)
@@ -36,6 +36,29 @@ func adminPrefixes(operations []operation) (closed, secured []string) {
 
 // apiPrefix matches a path up to its last segment that is api or a version.
 var apiPrefix = regexp.MustCompile(`^(.*/(?:api|v\d+))(/|$)`)
+
+// maxAPIPrefixes limits the routes that a document can cause for paths that it lacks.
+const maxAPIPrefixes = 20
+
+// usualBases returns the paths below which a service is likely to have /admin.
+func usualBases(operations []operation) []string {
+	var bases []string
+	for _, o := range operations {
+		found := apiPrefix.FindStringSubmatch(o.pattern)
+		if found != nil && len(bases) < maxAPIPrefixes && !slices.Contains(bases, found[1]) {
+			bases = append(bases, found[1])
+		}
+	}
+	shared := sharedPrefix(operations)
+	isResource := func(o operation) bool { // as in /users/{name}, where admin may be a user
+		name, below := strings.CutPrefix(withSubfolders(o.pattern), shared+"/")
+		return below && wholeParameter.MatchString(strings.TrimSuffix(name, "/"))
+	}
+	if apiPrefix.MatchString(shared) || !slices.ContainsFunc(operations, isResource) {
+		bases = append(bases, shared)
+	}
+	return slices.Insert(bases, 0, "")
+}
 
 // sharedPrefix returns the path below which all operations are, such as /api/v1, or "". Health checks and / do not
 // count.

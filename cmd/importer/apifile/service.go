@@ -70,6 +70,20 @@ func (s *Service) lacksPrefix(prefix string, operations []operation) bool {
 	return i < 0 || s.Probe(http.MethodOptions, operations[i].pattern).Status != http.StatusNotFound
 }
 
+// repeatsPrefix reports whether the path in the document's servers only repeats the start of its operations, so that
+// the service has /api/v1/orders, but not /api/v1/api/v1/orders.
+func (s *Service) repeatsPrefix(prefix string, operations []operation) bool {
+	i := slices.IndexFunc(operations, func(o operation) bool {
+		return o.exact && strings.HasPrefix(o.pattern, prefix+"/") && !healthPath.MatchString(o.pattern)
+	})
+	if prefix == "" || i < 0 || s.Probe == nil {
+		return false
+	}
+	path := parameterName.ReplaceAllString(operations[i].pattern, "1")
+	lacks := func(path string) bool { return s.Probe(http.MethodOptions, path).Status == http.StatusNotFound }
+	return lacks(prefix+path) && !lacks(path) || s.lacksPrefix(prefix, operations)
+}
+
 func (s *Service) get(path string) Response { return s.Probe(http.MethodGet, path) }
 
 func (s *Service) operations() (all []operation) {

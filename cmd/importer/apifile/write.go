@@ -46,7 +46,10 @@ func Write(issuer *Issuer, s *Service, o Options) (*Files, error) {
 		return nil, errors.New("the URL of the service has braces or invisible characters; name the running service")
 	}
 	operations := s.operations()
-	if s.lacksPrefix(strings.TrimPrefix(root, s.Strip), operations) {
+	switch inServers := strings.TrimPrefix(root, s.Strip); {
+	case s.repeatsPrefix(inServers, operations):
+		root = s.Strip
+	case s.lacksPrefix(inServers, operations):
 		stripped := *s
 		stripped.Strip = root
 		s = &stripped

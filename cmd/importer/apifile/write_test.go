@@ -102,12 +102,13 @@ func TestTheRoutesOfADocument(t *testing.T) {
 		want       string // after /*
 	}{
 		{"health checks", []string{"GET /health", "GET /api/v1/utils/health-check/", "GET /api/healthz"},
-			"/admin/* admin, GET /health open, GET /api/v1/utils/health-check/ open, GET /api/healthz open"},
+			"/admin/* admin, /api/v1/admin/* admin, /api/admin/* admin, " +
+				"GET /health open, GET /api/v1/utils/health-check/ open, GET /api/healthz open"},
 		{"no health checks", []string{
 			"GET /status", "GET /patients/health", "GET /{id}/health", "POST /health", "GET /healthz", "GET /readyz",
 			`GET /v1/health "parameters": [{"in": "header", "name": "X-Tenant-ID"}]`,
 			`GET /v2/health "parameters": [{"in": "query", "name": "key", "required": true}]`,
-		}, "/admin/* admin"},
+		}, "/admin/* admin, /v1/admin/* admin, /v2/admin/* admin"},
 		{"a secured one", []string{"GET /health" + secured}, "/admin/* admin"},
 		{"one behind another handler", []string{"GET /{slug}", "GET /health"}, "/admin/* admin"},
 		{"HEAD of another handler", []string{"GET /health", "HEAD /{bucket}"}, "/admin/* admin, GET /health open, HEAD /health"},
@@ -126,7 +127,13 @@ func TestTheRoutesOfADocument(t *testing.T) {
 		{"a secured prefix", []string{"GET /api/a" + secured, "GET /api/admin/b" + secured},
 			"/admin/* admin, # /api/admin/* admin"},
 		{"only one resource", []string{"GET /items/", "GET /items/{id}/parts"}, "/admin/* admin"},
-		{"only a shared word", []string{"GET /api/a", "GET /apis/b"}, "/admin/* admin"},
+		{"only a shared word", []string{"GET /shop/a", "GET /shops/b"}, "/admin/* admin"},
+		{"operations outside the version", []string{"GET /api/v1/a", "POST /token", "GET /{full_path}", "GET /api/v2/a"},
+			"/admin/* admin, /api/v1/admin/* admin, /api/v2/admin/* admin"},
+		{"a user named admin", []string{"GET /users/me", "GET /users/{username}"}, "/admin/* admin"},
+		{"a parameter below a version", []string{"GET /v1/me", "GET /v1/{code}"}, "/admin/* admin, /v1/admin/* admin"},
+		{"a catch-all below the shared prefix", []string{"GET /shop/a", "GET /shop/{path}"},
+			"/admin/* admin, /shop/admin/* admin"},
 		{"an admin's upload", []string{"POST /admin/import" + withFile}, "/admin/* admin, POST /admin/import upload admin"},
 		{"an upload beside admin paths", []string{"POST /{org}/admin/x", "POST /files/{file_path}" + withFile},
 			"/{org}/admin/* admin, /admin/* admin, POST /files/* upload, POST /files/admin/* admin"},
@@ -145,7 +152,7 @@ func TestTheRoutesOfADocument(t *testing.T) {
 		}, "/admin/* admin, # POST /users/signup open, # GET /users/{id} open, GET /users/me"},
 		{"public ones that match too much", []string{
 			"GET /me" + secured, "GET /{code}", "GET /{org}/logo", "GET /v1/{code}", "GET /a/{file_path}", "GET /b/{key+}",
-		}, "/admin/* admin"},
+		}, "/admin/* admin, /v1/admin/* admin"},
 		{"one below the shared prefix", []string{"GET /shop/me" + secured, "GET /shop/{org}/logo"},
 			"/admin/* admin, /shop/admin/* admin"},
 		{"one that reaches admin paths", []string{"GET /{org}/admin" + secured, "GET /pages/{name}"},
@@ -212,6 +219,39 @@ func TestThePathInServersIsStrippedIfFastAPIDoesNotServeIt(t *testing.T) {
 		if !strings.Contains(text, c.want) || strings.Contains(text, "errors: fastapi") != (c.responses == ofFastAPI) {
 			t.Errorf("%s: want %s, and errors only for FastAPI, in\n%s", c.name, c.want, text)
 		}
+	}
+}
+
+func TestThePathInServersIsIgnoredIfTheOperationsRepeatIt(t *testing.T) {
+	const once, twice = "/*, /v1/shop/admin/* admin, /admin/* admin, /v1/admin/* admin",
+		"/v1/*, /v1/v1/shop/admin/* admin, /v1/admin/* admin, /v1/v1/admin/* admin"
+	for _, c := range []struct{ document, served, want string }{
+		{"/openapi.json", "/v1/items/1", once},
+		{"/v1/openapi.json", "/v1/items/1", once},
+		{"/v1/openapi.json", "/v1/v1/items/1", twice},
+		{"/openapi.json", "/v1/items/1 /v1/v1/items/1", twice},
+	} {
+		s := described(t, `"servers": [{"url": "https://api.acme.example/v1"}],`, "GET /v1/items/{id}", "GET /v1/shop/admin")
+		s.DocumentPath = c.document
+		s.Probe = func(_, path string) Response {
+			if slices.Contains(strings.Fields(c.served), path) {
+				return Response{Status: 405}
+			}
+			return Response{Status: 404}
+		}
+		if got := summary(t, s); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
+func TestTheGuessedAdminPrefixesHaveALimit(t *testing.T) {
+	var operations []string
+	for version := range 30 {
+		operations = append(operations, fmt.Sprintf("GET /v%d/a", version), fmt.Sprintf("GET /v%d/b", version))
+	}
+	if got := summary(t, described(t, "", operations...)); strings.Count(got, "/admin/*") != 1+20 {
+		t.Errorf("got %s", got)
 	}
 }
 
