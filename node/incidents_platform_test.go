@@ -31,7 +31,7 @@ import (
 	"sluice/internal/wait"
 )
 
-// platform is a node with the main guide's configuration and the default alerts, with its service and its customers,
+// platform is a node with Auth0's tokens, two tiers and the default alerts, with its service and its customers,
 // in simulated time.
 type platform struct {
 	node    *grownNode
@@ -158,7 +158,8 @@ func (p *platform) serve(h http.Handler) *testkit.PipeListener {
 	return socket
 }
 
-// configuration returns the guide's, with API keys, a load balancer and a receiver. It also signs the customers' tokens.
+// configuration returns the node's file, with API keys, a load balancer and a receiver. It also signs the customers'
+// tokens.
 func (p *platform) configuration(receiver string) string {
 	dir := p.node.dir
 	auth0 := must.Get(issuer.New(issuer.Options{URL: "https://login.example/"}))
@@ -177,25 +178,29 @@ func (p *platform) configuration(receiver string) string {
 		must.JSON(paths))
 	must.Do(os.WriteFile(filepath.Join(dir, "openapi.json"), document, 0o600))
 
-	_, guide, _ := strings.Cut(string(must.Get(os.ReadFile("../docs/guides/fastapi-auth0.md"))), "```yaml\n")
-	guide, _, _ = strings.Cut(guide, "```")
-	for old, local := range map[string]string{
-		"https://YOUR-DOMAIN.auth0.com/": auth0.URL() + "\n      jwks_url: file://" + dir + "/jwks.json",
-		"\nauth:\n":                      "\nauth:\n  api_keys: {}\n",
-		"data/access.log":                dir + "/access.log",
-	} {
-		if !strings.Contains(guide, old) {
-			p.t.Fatalf("the guide's configuration has no %q", old)
-		}
-		guide = strings.Replace(guide, old, local, 1)
-	}
-	return guide + fmt.Sprintf(`
+	return fmt.Sprintf(`
+routes:
+  - {path: /api/*, service: items, strip: /api, allow: 'tenant != ""'}
+  - {path: /api/admin/*, service: items, strip: /api, allow: 'tenant == "own"', require: [platform:admin]}
+  - {path: /api/docs, service: items, strip: /api, auth: none}
+  - {path: /api/openapi.json, service: items, strip: /api, auth: none}
+auth:
+  api_keys: {}
+  issuers:
+    - issuer: %[5]s
+      jwks_url: file://%[1]s/jwks.json
+      audience: https://api.acme.example
+      tier_claim: https://acme.example/tier
+tiers:
+  standard: {requests: 1000, per: 1h}
+  premium:  {requests: 5000, per: 1h}
+logs: {access: {file: %[1]s/access.log}}
 node: {name: gw-1, data_dir: %[1]s}
 listeners: [{address: "127.0.0.1:8080", trusted_proxies: [192.0.2.1]}]
 services: {items: {%[2]supstreams: ["http://127.0.0.1:8000"], openapi: {file: %[1]s/openapi.json, undocumented: pass}}}
 admin: {token: %[3]s, url: "https://sluice.example"}
 alerts: {webhooks: [{url: %q}]}
-`, dir, p.settings, grownToken, receiver)
+`, dir, p.settings, grownToken, receiver, auth0.URL())
 }
 
 // repeat calls send at random times until the test ends. It does not wait for one call before the next.

@@ -541,14 +541,14 @@ func TestOpenAPI(t *testing.T) {
 	document := "\ufeff" + `{"openapi": "3.1.0", "info": {"title": "Items \ud83d\ude00", "version": "1"}, "servers": [{"url": "/api"}],
 	 "paths": {"/items/{item_id}": {"get": {"security": [{"bearer": []}], "responses": {}}, "delete": {"security": [{"bearer": []}], "responses": {}}},
 	           "/health": {"get": {"responses": {}}}, "/files/{file_path}": {"get": {"responses": {}}}}}`
-	probed := openapi.Probed{HealthChecks: []string{"/readyz"}}
+	probed := openapi.Probed{HealthChecks: []string{"/livez"}}
 	d, _, err := openapi.Read("http://127.0.0.1:8000/openapi.json", []byte(document), probed)
 	wants(t, made(t, d, err),
 		"Items: {upstreams: ['http://127.0.0.1:8000'], openapi: {url: auto, undocumented: pass}}",
 		"- {path: '/api/items/{item_id}', service: Items, auth: none}",
 		"- {path: /api/health, service: Items, auth: none, max_body: 1B, cost: 0}",
 		"- {path: /api/health/, service: Items, auth: none, max_body: 1B, cost: 0}",
-		"- {path: /readyz, service: Items, auth: none, max_body: 1B, cost: 0}",
+		"- {path: /livez, service: Items, auth: none, max_body: 1B, cost: 0}",
 		"- {path: /api/files/*, service: Items, auth: none}",
 		"- {path: /*, service: Items, auth: none}")
 
