@@ -226,6 +226,5 @@ func rootOfDocsPage(ctx context.Context, s *apifile.Service, document *url.URL) 
 		return root, nil
 	}
 	return "", fmt.Errorf("the service has the root path %q, but the first URL in its document's servers has the path "+
-		"%q, so customers could get around the admin routes; remove root_path_in_servers=False from the application, "+
-		"or give both the same path", root, inServers)
+		"%q, so customers could get around the admin routes; put {\"url\": %[1]q} first in servers", root, inServers)
 }

@@ -208,7 +208,7 @@ func TestInitWithATokenNeedsAServiceButNoDocument(t *testing.T) {
 }
 
 func TestInitFindsARootPathThatOnlyTheDocsPageShows(t *testing.T) {
-	const both, cure = "/docs /api/docs", "remove root_path_in_servers=False"
+	const both, cure = "/docs /api/docs", `put {"url": "/api"} first in servers`
 	for _, c := range []struct{ pages, server, want string }{
 		{both, "", "path: /api/admin/*"},
 		{both, "/", "path: /api/admin/*"},

@@ -49,15 +49,7 @@ func usualBases(operations []operation) []string {
 			bases = append(bases, found[1])
 		}
 	}
-	shared := sharedPrefix(operations)
-	isResource := func(o operation) bool { // as in /users/{name}, where admin may be a user
-		name, below := strings.CutPrefix(withSubfolders(o.pattern), shared+"/")
-		return below && wholeParameter.MatchString(strings.TrimSuffix(name, "/"))
-	}
-	if apiPrefix.MatchString(shared) || !slices.ContainsFunc(operations, isResource) {
-		bases = append(bases, shared)
-	}
-	return slices.Insert(bases, 0, "")
+	return slices.Concat([]string{""}, bases, []string{sharedPrefix(operations)})
 }
 
 // sharedPrefix returns the path below which all operations are, such as /api/v1, or "". Health checks and / do not

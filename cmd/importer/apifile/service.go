@@ -72,16 +72,28 @@ func (s *Service) lacksPrefix(prefix string, operations []operation) bool {
 
 // repeatsPrefix reports whether the path in the document's servers only repeats the start of its operations, so that
 // the service has /api/v1/orders, but not /api/v1/api/v1/orders.
-func (s *Service) repeatsPrefix(prefix string, operations []operation) bool {
+func (s *Service) repeatsPrefix(prefix string, operations []operation) (bool, error) {
 	i := slices.IndexFunc(operations, func(o operation) bool {
 		return o.exact && strings.HasPrefix(o.pattern, prefix+"/") && !healthPath.MatchString(o.pattern)
 	})
-	if prefix == "" || i < 0 || s.Probe == nil {
-		return false
+	if prefix == "" || i < 0 {
+		return false, nil
 	}
 	path := parameterName.ReplaceAllString(operations[i].pattern, "1")
-	lacks := func(path string) bool { return s.Probe(http.MethodOptions, path).Status == http.StatusNotFound }
-	return lacks(prefix+path) && !lacks(path) || s.lacksPrefix(prefix, operations)
+	lacks := func(path string) bool {
+		return s.Probe != nil && s.Probe(http.MethodOptions, path).Status == http.StatusNotFound
+	}
+	switch {
+	case lacks(path):
+		return false, nil
+	case lacks(prefix + path):
+		return true, nil
+	case s.DocumentPath != "":
+		// A front end or a middleware responds to every path. But only a root path has the document below it, too.
+		return s.get(prefix+s.DocumentPath) != s.get(s.DocumentPath), nil
+	}
+	return false, fmt.Errorf("operations begin with %q, which is also the path of the first URL in the document's "+
+		"servers, so it is unclear where they are; remove that path from servers, or name the running service", prefix)
 }
 
 func (s *Service) get(path string) Response { return s.Probe(http.MethodGet, path) }

@@ -46,8 +46,11 @@ func Write(issuer *Issuer, s *Service, o Options) (*Files, error) {
 		return nil, errors.New("the URL of the service has braces or invisible characters; name the running service")
 	}
 	operations := s.operations()
-	switch inServers := strings.TrimPrefix(root, s.Strip); {
-	case s.repeatsPrefix(inServers, operations):
+	inServers := strings.TrimPrefix(root, s.Strip)
+	switch repeated, err := s.repeatsPrefix(inServers, operations); {
+	case err != nil:
+		return nil, err
+	case repeated:
 		root = s.Strip
 	case s.lacksPrefix(inServers, operations):
 		stripped := *s

@@ -130,7 +130,7 @@ func TestTheRoutesOfADocument(t *testing.T) {
 		{"only a shared word", []string{"GET /shop/a", "GET /shops/b"}, "/admin/* admin"},
 		{"operations outside the version", []string{"GET /api/v1/a", "POST /token", "GET /{full_path}", "GET /api/v2/a"},
 			"/admin/* admin, /api/v1/admin/* admin, /api/v2/admin/* admin"},
-		{"a user named admin", []string{"GET /users/me", "GET /users/{username}"}, "/admin/* admin"},
+		{"a hidden router beside a parameter", []string{"GET /users/me", "GET /users/{id}"}, "/admin/* admin, /users/admin/* admin"},
 		{"a parameter below a version", []string{"GET /v1/me", "GET /v1/{code}"}, "/admin/* admin, /v1/admin/* admin"},
 		{"a catch-all below the shared prefix", []string{"GET /shop/a", "GET /shop/{path}"},
 			"/admin/* admin, /shop/admin/* admin"},
@@ -241,6 +241,28 @@ func TestThePathInServersIsIgnoredIfTheOperationsRepeatIt(t *testing.T) {
 		}
 		if got := summary(t, s); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
+func TestARepeatedPathInServersIsFoundIfEveryPathResponds(t *testing.T) {
+	s := described(t, `"servers": [{"url": "https://api.acme.example/v1"}],`, "GET /v1/items/{id}", "GET /v1/shop/admin")
+	if _, err := write(s); err == nil || !strings.Contains(err.Error(), "name the running service") {
+		t.Errorf("from a file: got %v", err)
+	}
+	s.DocumentPath = "/v1/openapi.json"
+	for name, other := range map[string]Response{
+		"a front end":  {Status: 200, ContentType: "text/html"},
+		"a middleware": {Status: 401, ContentType: "application/json"},
+	} {
+		s.Probe = func(_, path string) Response {
+			if path == s.DocumentPath {
+				return Response{Status: 200, ContentType: "application/json"}
+			}
+			return other
+		}
+		if got := summary(t, s); got != "/*, /v1/shop/admin/* admin, /admin/* admin, /v1/admin/* admin" {
+			t.Errorf("with %s: got %s", name, got)
 		}
 	}
 }
