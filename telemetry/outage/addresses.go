@@ -32,10 +32,11 @@ type address struct {
 	Other    uint32     // the last minute in which another customer was there; 0: none was
 }
 
-// place is an address, and what its last customer has last called over TLS.
+// place is an address, with more about its last customer.
 type place struct {
 	address
-	called called
+	called   called // last over TLS
+	isTenant bool
 }
 
 func newAddresses() addresses {
@@ -67,7 +68,8 @@ func (t *addresses) note(from source, over TLS, now time.Time) {
 	if over.isNamed() {
 		a.called = over.called()
 	}
-	a.Hash, a.Customer, a.Last = h, from.customer, minuteOf(now)
+	a.Hash, a.Last = h, minuteOf(now)
+	a.Customer, a.isTenant = from.customer, from.isTenant
 	t.byHash[h] = a
 }
 

@@ -23,7 +23,7 @@ func TestTablesAndMessagesHaveBounds(t *testing.T) {
 			cause := Cause{Fate: GaveUp, Service: strings.Repeat("s", 250) + fmt.Sprint(i%200)}
 			w.Observe(&Ending{Subject: fmt.Sprint(n), Address: addressOf(n), Cause: cause})
 			others.Customers = append(others.Customers, entry{Customer: customerID(2*n + 2)})
-			others.InMinute = append(others.InMinute, tally{Answered: 1})
+			others.InMinute = append(others.InMinute, counts{tally: tally{Answered: 1}})
 		}
 		now = now.Add(3 * time.Minute)
 		r = w.Report(w.Query(now, false), now)

@@ -8,7 +8,7 @@ import (
 
 // Bounds of a query and of a report, with which either fits into a message between nodes.
 const (
-	maxSentHistories = 20_000
+	maxSentHistories = 18_000
 	maxCauses        = 64
 )
 
@@ -22,7 +22,7 @@ type Query struct {
 // Report has the active customers of one node.
 type Report struct {
 	Customers packed[entry]   `json:"customers,omitempty"`
-	InMinute  packed[tally]   `json:"in_minute,omitempty"` // see [Report.inMinute]
+	InMinute  packed[counts]  `json:"in_minute,omitempty"` // see [Report.inMinute]
 	Causes    []Cause         `json:"causes,omitempty"`
 	Histories packed[history] `json:"histories,omitempty"` // that the query lacks, or has shorter
 }
@@ -37,7 +37,7 @@ type entry struct {
 
 // inMinute returns the requests of the i-th customer in the minute of the query. 0.10.0 says only whether there was
 // any, and any unanswered one, so half of its window of two minutes stands for them.
-func (r *Report) inMinute(i int) (t tally) {
+func (r *Report) inMinute(i int) (t counts) {
 	if len(r.InMinute) == len(r.Customers) {
 		return r.InMinute[i]
 	}
@@ -118,7 +118,7 @@ func (w *Watch) Report(q *Query, now time.Time) *Report {
 	var causes causeList
 	for id, a := range w.window.customers {
 		all, inMinute := w.window.sums(a, q.Minute)
-		e := entry{Customer: id, Requests: all, IsActive: inMinute != tally{}, IsSpoilt: inMinute.isSpoilt()}
+		e := entry{Customer: id, Requests: all.tally, IsActive: inMinute != counts{}, IsSpoilt: inMinute.isSpoilt()}
 		if all.Unanswered > 0 {
 			e.Cause = causes.number(a.cause)
 		}
@@ -134,8 +134,8 @@ func (w *Watch) Report(q *Query, now time.Time) *Report {
 
 // merged has the requests of one customer on all nodes.
 type merged struct {
-	requests       tally
-	inMinute       tally  // those in the minute of the query
+	requests       counts
+	inMinute       counts // those in the minute of the query
 	cause          Cause  // on the node with the most unanswered requests
 	mostUnanswered uint32 // on that node
 }
@@ -159,7 +159,7 @@ func (w *Watch) Count(q *Query, reports []*Report) Census {
 				causes[c.cause]++
 			}
 		}
-		if c.inMinute != (tally{}) && q.Minute != w.firstMinute {
+		if c.inMinute != (counts{}) && q.Minute != w.firstMinute {
 			w.votes.learn(id, q.Minute, c.inMinute.isSpoilt(), q.IsAlerted)
 			w.isChanged = true
 		}
@@ -173,7 +173,7 @@ func mergeReports(reports []*Report) map[customerID]merged {
 	for _, r := range reports {
 		for i, e := range r.Customers {
 			c := all[e.Customer]
-			c.requests.add(e.Requests)
+			c.requests.add(counts{tally: e.Requests})
 			c.inMinute.add(r.inMinute(i))
 			if e.Requests.Unanswered > c.mostUnanswered {
 				c.mostUnanswered = e.Requests.Unanswered

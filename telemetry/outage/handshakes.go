@@ -63,7 +63,7 @@ func (w *Watch) ObserveHandshake(h *Handshake, now time.Time) {
 		return
 	}
 	w.window.advance(now)
-	w.addLocked(p.Customer, tally{Unanswered: 1}, Cause{Fate: Unconnected, Reason: h.Reason, Listener: h.TLS.Listener})
+	w.addLocked(p.Customer, counts{tally: tally{Unanswered: 1}}, Cause{Fate: Unconnected, Reason: h.Reason, Listener: h.TLS.Listener})
 }
 
 // FailingHandshakes returns the commonest cause on this node, if that is a handshake and the alert is pending or fires.

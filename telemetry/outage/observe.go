@@ -35,6 +35,16 @@ type Cause struct {
 	Listener string `json:"listener,omitempty"` // the address at which a handshake has failed
 }
 
+// isCommonplace reports whether well-served customers meet this cause too, as a frontend does that asks what its user
+// may do. That holds for each 4xx except the gateway's own 401, 403 and 404.
+func (c *Cause) isCommonplace() bool {
+	switch c.Status {
+	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound:
+		return c.Fate == Denied
+	}
+	return c.Status/100 == 4
+}
+
 // Ending is a finished request that counts.
 type Ending struct {
 	Tenant, Subject string // verified; both are empty if the caller is unknown
@@ -76,27 +86,35 @@ func networkOf(address netip.Addr) [16]byte {
 	return a
 }
 
-// tally counts requests.
+// tally counts requests. It is stored and sent in this layout.
 type tally struct{ Answered, Unanswered uint32 }
 
-func (t *tally) add(other tally) {
-	t.Answered += other.Answered
-	t.Unanswered += other.Unanswered
+// counts is a tally with what votes need besides. Reports send it in this layout.
+type counts struct {
+	tally
+	Commonplace uint32 // those of the unanswered requests for which [Cause.isCommonplace] holds
+}
+
+func (c *counts) add(other counts) {
+	c.Answered += other.Answered
+	c.Unanswered += other.Unanswered
+	c.Commonplace += other.Commonplace
 }
 
 // source is a customer at an address.
 type source struct {
 	customer customerID
 	network  [16]byte
+	isTenant bool
 }
 
 // batch has the requests of one stripe since the last collection. Each map has a bound of its own, so that a flood of
 // strangers displaces no customer.
 type batch struct {
-	known, unknown map[source]tally
-	tenantless     map[source]tally // by subject: see [Ending.mayLackTenant]
-	causes         map[source]Cause // of the last unanswered request
-	tls            map[source]TLS   // of the first request of those in known, if it has a name
+	known, unknown map[source]counts
+	tenantless     map[source]counts // by subject: see [Ending.mayLackTenant]
+	causes         map[source]Cause  // of the last unanswered request
+	tls            map[source]TLS    // of the first request of those in known, if it has a name
 }
 
 // maxSources bounds the sources in each map of a batch.
@@ -104,7 +122,7 @@ const maxSources = 8192
 
 func newBatch() batch {
 	return batch{
-		known: map[source]tally{}, unknown: map[source]tally{}, tenantless: map[source]tally{},
+		known: map[source]counts{}, unknown: map[source]counts{}, tenantless: map[source]counts{},
 		causes: map[source]Cause{}, tls: map[source]TLS{},
 	}
 }
@@ -126,7 +144,7 @@ type stripe struct {
 
 // Observe counts a request. It keeps neither the tenant's nor the subject's string.
 func (w *Watch) Observe(e *Ending) {
-	from := source{e.customer(), networkOf(e.Address)}
+	from := source{e.customer(), networkOf(e.Address), e.Tenant != ""}
 	if e.Fate == Uncounted || (from.customer == 0 && e.Fate != Rejected) {
 		return
 	}
@@ -152,6 +170,9 @@ func (w *Watch) Observe(e *Ending) {
 	} else {
 		t.Unanswered++
 		s.current.causes[from] = e.Cause
+	}
+	if e.isCommonplace() {
+		t.Commonplace++
 	}
 	tallies[from] = t
 }

@@ -19,14 +19,15 @@ type state struct {
 	Format    int                    `json:"format"`
 	Secret    []byte                 `json:"secret"`
 	Addresses packed[address]        `json:"addresses,omitempty"`
-	Called    packed[called]         `json:"called,omitempty"` // for each of Addresses; 0.10.0 lacks it
+	Called    packed[called]         `json:"called,omitempty"`    // for each of Addresses; 0.10.0 lacks it
+	OfTenant  packed[bool]           `json:"of_tenant,omitempty"` // likewise
 	Histories packed[history]        `json:"histories,omitempty"`
 	Step      int64                  `json:"step"`
 	Window    packed[storedActivity] `json:"window,omitempty"`
 	Causes    causeList              `json:"causes,omitempty"`
 }
 
-// storedActivity is stored in this layout.
+// storedActivity is stored in this layout. It lacks the commonplace requests, so a restart may spoil one minute.
 type storedActivity struct {
 	Customer customerID
 	Steps    [steps]tally
@@ -47,9 +48,14 @@ func (w *Watch) state(now time.Time) *state {
 	for _, p := range w.addresses.byHash {
 		s.Addresses = append(s.Addresses, p.address)
 		s.Called = append(s.Called, p.called)
+		s.OfTenant = append(s.OfTenant, p.isTenant)
 	}
 	for id, a := range w.window.customers {
-		s.Window = append(s.Window, storedActivity{id, a.steps, s.Causes.number(a.cause)})
+		stored := storedActivity{Customer: id, Cause: s.Causes.number(a.cause)}
+		for i, c := range a.steps {
+			stored.Steps[i] = c.tally
+		}
+		s.Window = append(s.Window, stored)
 	}
 	return s
 }
@@ -70,7 +76,7 @@ func (w *Watch) Restore(text []byte) error {
 	defer w.mu.Unlock()
 	w.addresses = addressesWith(s.Secret)
 	for i, a := range s.Addresses[:min(len(s.Addresses), maxAddresses)] {
-		p := place{address: a}
+		p := place{address: a, isTenant: i < len(s.OfTenant) && s.OfTenant[i]}
 		if i < len(s.Called) {
 			p.called = s.Called[i]
 		}
@@ -81,7 +87,11 @@ func (w *Watch) Restore(text []byte) error {
 	w.window = newWindow()
 	w.window.newest = s.Step
 	for _, a := range s.Window[:min(len(s.Window), maxActive)] {
-		w.window.customers[a.Customer] = &activity{a.Steps, s.Causes.numbered(a.Cause)}
+		restored := &activity{cause: s.Causes.numbered(a.Cause)}
+		for i, t := range a.Steps {
+			restored.steps[i].tally = t
+		}
+		w.window.customers[a.Customer] = restored
 	}
 	return nil
 }

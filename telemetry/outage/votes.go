@@ -16,10 +16,11 @@ const (
 	minutesPerDay = 24 * 60
 )
 
-// isSpoilt reports whether a minute with these requests counts against a vote: a tenth of them or more is unanswered.
-// A busy customer meets some errors in every minute.
-func (t tally) isSpoilt() bool {
-	return t.Unanswered > 0 && 9*uint64(t.Unanswered) >= uint64(t.Answered)
+// isSpoilt reports whether a minute with these requests counts against a vote: half of them are unanswered, or a tenth
+// for causes that are not commonplace. A busy customer meets some errors in every minute.
+func (c counts) isSpoilt() bool {
+	all := uint64(c.Answered) + uint64(c.Unanswered)
+	return all > 0 && (c.isCutOff() || 10*uint64(c.Unanswered-c.Commonplace) >= all)
 }
 
 // votes has the history of each customer.

@@ -50,8 +50,15 @@ func (w *Watch) collectLocked(now time.Time) {
 	w.window.advance(now)
 	for _, b := range w.taken { // first, because they may show that an address is shared
 		for from, t := range b.known {
-			w.addresses.note(from, b.tls[from], now)
-			w.addLocked(from.customer, t, b.causes[from])
+			// A subject at a tenant's address may be a user whose token has lost the tenant. It must not displace that
+			// tenant, or gain a vote beside it. Nor do its answers count for the tenant, or it could hide an outage.
+			isGuest := !from.isTenant && w.addresses.ofOnlyCustomer(from.network, now).isTenant
+			if !isGuest {
+				w.addresses.note(from, b.tls[from], now)
+			}
+			if !isGuest || w.votes[from.customer].HasVote {
+				w.addLocked(from.customer, t, b.causes[from])
+			}
 		}
 	}
 	for _, b := range w.taken {
@@ -71,7 +78,7 @@ func (w *Watch) collectLocked(now time.Time) {
 }
 
 // addLocked counts requests for a customer, unless that is unknown.
-func (w *Watch) addLocked(id customerID, t tally, cause Cause) {
+func (w *Watch) addLocked(id customerID, t counts, cause Cause) {
 	if id != 0 {
 		w.window.add(id, t, cause)
 		w.isChanged = true

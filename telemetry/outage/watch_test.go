@@ -156,14 +156,83 @@ func TestAMinuteCountsAgainstAVoteFromATenthOverAllNodes(t *testing.T) {
 	}
 }
 
-func TestA403WithoutATenantBelongsToAVoterOrElseToTheAddress(t *testing.T) {
-	subjects := func(n int, c Cause) []Ending {
-		list := strangers(n, c)
-		for i := range list {
-			list[i].Subject = fmt.Sprint("user-", i)
+func TestCommonplace4xxCountAgainstAVoteFromHalfOfAMinute(t *testing.T) {
+	own := func(status int) Cause { return Cause{Fate: Rejected, Status: status} }
+	for cause, least := range map[Cause]int{ // of 20 requests
+		denial: 10, {Fate: Denied, Status: 403}: 10, own(400): 10, own(422): 10, own(429): 10,
+		own(401): 2, own(403): 2, own(404): 2, own(503): 2, hang: 2,
+	} {
+		for n, voters := range map[int]int{least - 1: 1, least: 0} {
+			s := newSite(3)
+			s.play(5*time.Minute, append(slices.Repeat(tenants(1, cause), n), busy(20-n, 0)...)...)
+			if got := s.step(tenants(1, hang)...); got.Voters != voters {
+				t.Errorf("%d of %+v: got %+v, want %d voters", n, cause, got, voters)
+			}
 		}
-		return list
 	}
+	for failures, voters := range []int{1, 1, 0} {
+		got := newSite(3).play(5*time.Minute, append(slices.Repeat(tenants(1, denial), 5), busy(15, failures)...)...)
+		want(t, fmt.Sprint(failures, " failures beside denials"), got, Census{Voters: voters})
+	}
+}
+
+// subjects is tenants for tokens that have only a subject.
+func subjects(n int, c Cause) []Ending {
+	list := strangers(n, c)
+	for i := range list {
+		list[i].Subject = fmt.Sprint("user-", i)
+	}
+	return list
+}
+
+func TestASubjectNeitherDisplacesATenantNorGainsAVoteBesideIt(t *testing.T) {
+	for name, play := range map[string]func(*site){
+		"one answer": func(s *site) { s.step(subjects(4, answer)...) },
+		"a minute":   func(s *site) { s.play(time.Minute, subjects(4, answer)...) },
+		"after a restart": func(s *site) {
+			text := s.nodes[0].Encode(s.now)
+			s.nodes[0] = newWatch()
+			if err := s.nodes[0].Restore(text); err != nil {
+				t.Fatal(err)
+			}
+			s.step(subjects(4, answer)...)
+		},
+	} {
+		s := newSite(1)
+		s.play(30*time.Minute, tenants(4, answer)...)
+		play(s)
+		s.play(time.Minute, subjects(4, wrong403)...)
+		for range 12 {
+			want(t, name, s.step(subjects(4, wrong403)...), Census{4, 4, wrong403})
+		}
+	}
+}
+
+func TestAnAccountAtTheAddressesOfTenantsHidesNoOutage(t *testing.T) {
+	flood := slices.Repeat(subjects(4, answer), 10)
+	for i := range flood {
+		flood[i].Subject = "mallory"
+	}
+	atHome := Ending{Subject: "mallory", Address: addressOf(100), Cause: answer}
+	for votes, usual := range [][]Ending{tenants(4, answer), append(tenants(4, answer), atHome)} {
+		s := newSite(1)
+		s.play(30*time.Minute, usual...)
+		got := s.play(3*time.Minute, append(strangers(4, wrong401), flood...)...)
+		want(t, fmt.Sprint("with ", votes, " votes"), got, Census{4 + votes, 4, wrong401})
+	}
+}
+
+func TestATenantTakesNoAddressFromSubjects(t *testing.T) {
+	s := newSite(1)
+	s.step(subjects(4, answer)...)
+	visits := tenants(4, answer)
+	for i := range visits {
+		visits[i].Tenant = "evil"
+	}
+	want(t, "beside it", s.play(5*time.Minute, append(visits, subjects(4, answer)...)...), Census{Voters: 5})
+}
+
+func TestA403WithoutATenantBelongsToAVoterOrElseToTheAddress(t *testing.T) {
 	elsewhere := func(list []Ending) []Ending {
 		for i := range list {
 			list[i].Address = addressOf(100 + i)

@@ -20,8 +20,8 @@ type window struct {
 
 // activity has the requests of one customer.
 type activity struct {
-	steps [steps]tally // by the number of the step, modulo steps
-	cause Cause        // of the last unanswered request
+	steps [steps]counts // by the number of the step, modulo steps
+	cause Cause         // of the last unanswered request
 }
 
 func newWindow() window { return window{customers: map[customerID]*activity{}} }
@@ -41,16 +41,16 @@ func (w *window) advance(now time.Time) {
 	}
 	for id, a := range w.customers {
 		for i := range passed {
-			a.steps[(to-i)%steps] = tally{}
+			a.steps[(to-i)%steps] = counts{}
 		}
-		if a.steps == [steps]tally{} {
+		if a.steps == [steps]counts{} {
 			delete(w.customers, id)
 		}
 	}
 	w.newest = to
 }
 
-func (w *window) add(id customerID, t tally, cause Cause) {
+func (w *window) add(id customerID, t counts, cause Cause) {
 	a := w.customers[id]
 	if a == nil {
 		if len(w.customers) >= maxActive {
@@ -66,7 +66,7 @@ func (w *window) add(id customerID, t tally, cause Cause) {
 }
 
 // sums returns a customer's requests in the whole window, and those in the part of a minute that the window has.
-func (w *window) sums(a *activity, minute uint32) (all, inMinute tally) {
+func (w *window) sums(a *activity, minute uint32) (all, inMinute counts) {
 	end := int64(minute) * stepsPerMinute
 	for n := max(0, w.newest-steps+1); n <= w.newest; n++ {
 		all.add(a.steps[n%steps])
