@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"time"
 
+	"sluice/proxy/caller"
 	"sluice/proxy/inbound"
 	"sluice/proxy/reject"
 	"sluice/proxy/response"
@@ -89,7 +90,11 @@ func (req *request) fateOfClientError() outage.Fate {
 // requests without a credential, and forgotten tabs send expired ones.
 func (req *request) isOfCustomer() bool {
 	end := req.head.Start.Add(req.record.Duration)
-	return req.caller.HadCurrentCredential(end) && !req.caller.MayBeForged()
+	var access *caller.Route
+	if req.route != nil {
+		access = req.route.access
+	}
+	return req.caller.HadCurrentCredential(end) && !req.caller.MayBeForged(access)
 }
 
 // countCustomer counts a finished request for its customer.

@@ -25,7 +25,15 @@ const fateRoutes = `
 tiers: {standard: {requests: 100}, tiny: {requests: 1}}
 cors: {origins: [https://app.example]}
 self_service: {path: /account, require: []}
+authorizers:
+  names: {service: app, path: /name, copy_headers: [X-Tenant-ID], credential: ["cookie:sid", "header:X-Session"]}
+  denies: {service: app, path: /401, copy_headers: [X-Tenant-ID], credential: "cookie:sid"}
+  fails: {service: app, path: /500, copy_headers: [X-Tenant-ID], credential: "cookie:sid"}
 routes:
+  - {path: /named/*, service: app, authorizer: names}
+  - {path: /unnamed, service: app, authorizer: denies}
+  - {path: /undecided, service: app, authorizer: fails}
+  - {path: /events/*, service: app, token_from: [query]}
   - {path: /api/*, service: app}
   - {path: /brief/*, service: app, timeout: 1s}
   - {path: /admin/*, service: app, require: [admin]}
@@ -55,6 +63,9 @@ func fickleService(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	switch what {
+	case "name":
+		w.Header().Set("X-Tenant-ID", "acme")
+		return
 	case "reset":
 		panic(http.ErrAbortHandler)
 	case "garbage":
@@ -128,6 +139,11 @@ func (e ending) failed(code *reject.Code) ending {
 	return e
 }
 
+func (e ending) leaves(c outage.Census) ending {
+	e.want = c
+	return e
+}
+
 func (e ending) because(reason string) ending {
 	e.want.Cause.Reason = reason
 	return e
@@ -153,6 +169,10 @@ func endings() map[string]ending {
 		return cutOff(outage.Cause{Fate: outage.Rejected, Status: status, Error: "answer"})
 	}
 	stopService := func(f *fixture) { f.upstream.Close() }
+	fromPage := func(path, origin string, fields ...string) ending {
+		return ending{path: path, isAnonymous: true, fields: append(fields, "Origin: "+origin)}
+	}
+	const ours, theirs, cookie = "https://app.example", "https://other.example", "Cookie: sid=abcdefabcdef"
 	all := map[string]ending{
 		"a success":         {path: "/api/200", want: answered},
 		"the service's 400": {path: "/api/400", want: answered},
@@ -233,6 +253,16 @@ func endings() map[string]ending {
 			path: "/api/200", method: "OPTIONS", isAnonymous: true, want: uncounted,
 			fields: []string{"Origin: https://other.example", "Access-Control-Request-Method: GET"},
 		},
+		"an authorizer's cookie":              fromPage("/named/403", ours, cookie).leaves(denied(403)),
+		"one from another site":               fromPage("/named/403", theirs, cookie).leaves(uncounted),
+		"a wrong one from another site":       fromPage("/unnamed", theirs, cookie).leaves(uncounted),
+		"an authorizer's field from any site": fromPage("/named/403", theirs, "X-Session: a").leaves(denied(403)),
+		"an authorizer's 500": fromPage("/undecided", ours, cookie).
+			leaves(cutOff(outage.Cause{Fate: outage.Rejected, Status: 500, Error: reject.NoDecision.Word})),
+		"a wrong token in the query": fromPage("/events/200?access_token=x", ours).
+			rejected(reject.Unauthenticated).because("malformed"),
+		"such a query from another site": fromPage("/events/200?access_token=x", theirs).excused(reject.Unauthenticated),
+
 		"a tenant's own queue": ending{path: "/api/200", before: fillSlots}.excused(reject.ServiceBusy),
 		"a suspension":         staged(reject.Suspended).excused(reject.Suspended),
 		"no instance":          staged(reject.NoUpstream).failed(reject.NoUpstream),

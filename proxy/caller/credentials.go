@@ -1,11 +1,13 @@
 package caller
 
 import (
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
 
+	"sluice/proxy/cors"
 	"sluice/proxy/inbound"
 	"sluice/proxy/wire/h1"
 	"sluice/proxy/wire/header"
@@ -167,11 +169,30 @@ func (x *Identification) HadCurrentCredential(end time.Time) bool {
 	return x.HadCredential() && !x.HasExpiredToken() && x.ExpiredKeyID() == ""
 }
 
-// MayBeForged reports whether a page of another site has sent an accepted request, to which the visitor's browser has
-// added the credential, such as a session or a client certificate.
-func (x *Identification) MayBeForged() bool {
-	isAddedByBrowser := x.HasSession() || (x.Identity.Authenticated() && !x.HadCredential())
-	return isAddedByBrowser && x.failure == nil && x.route != nil && x.isFromOtherSite(x.route.CORS)
+// MayBeForged reports whether a page of another site has sent the request, and has needed no secret of the visitor for
+// its credential. A session that is rejected for its origin is exempt, because that also shows a wrong list of origins.
+// rt is the request's route, or nil.
+func (x *Identification) MayBeForged(rt *Route) bool {
+	var policy *cors.Policy
+	if rt != nil {
+		policy = rt.CORS
+	}
+	tenant, _ := x.Proven()
+	isWrittenByPage := x.location == auth.LocationQuery || x.location == auth.LocationSubprotocol || x.subprotocol != ""
+	needsNoSecret := x.isAddedByBrowser(rt) || (isWrittenByPage && tenant == "")
+	return needsNoSecret && !errors.Is(x.failure, errForeignPage) && x.isFromOtherSite(policy)
+}
+
+// isAddedByBrowser reports whether the credential is a session, a client certificate or an authorizer's cookie.
+func (x *Identification) isAddedByBrowser(rt *Route) bool {
+	if x.HasSession() || (x.Identity.Authenticated() && !x.HadCredential()) {
+		return true
+	}
+	hasField := func(place string) bool {
+		name, isField := strings.CutPrefix(place, "header:")
+		return isField && !strings.EqualFold(name, "Cookie") && len(header.At(x.head.HTTP.Header, place)) > 0
+	}
+	return rt != nil && rt.ByAuthorizer && !slices.ContainsFunc(x.rules.namedBy, hasField)
 }
 
 // HadFailure reports whether the gateway has found fault with the credential of a finished request.

@@ -62,8 +62,31 @@ func TestARequestMayBeForgedIfTheBrowserHasAddedItsCredential(t *testing.T) {
 		{token, "Origin: https://other.example", false},
 	} {
 		x := s.open("/shop", c.credential, c.page)
-		if outcome := s.outcome(x); x.MayBeForged() != c.want {
+		if outcome := s.outcome(x); x.MayBeForged(x.route) != c.want {
 			t.Errorf("%.20s with %s (%s): got %v, want %v", c.credential, c.page, outcome, !c.want, c.want)
+		}
+	}
+}
+
+func TestARequestMayBeForgedIfAPageCanWriteItsCredential(t *testing.T) {
+	s := newSite(t)
+	offer := func(token string) string { return "Sec-WebSocket-Protocol: bearer, " + token }
+	for token, want := range map[string]bool{
+		"x":                                    true,
+		s.token(issuer.Claims{Subject: "bob"}): true, // its 403 would count for the tenant at the visitor's address
+		s.token(issuer.Claims{Tenant: "acme"}): false,
+	} {
+		for origin, isOther := range map[string]bool{"https://other.example": true, "https://app.example": false} {
+			for place, x := range map[string]*Identification{
+				"query": s.open("/events?access_token="+token, "Origin: "+origin),
+				"subprotocol": s.open("/items", "Origin: "+origin, "Connection: Upgrade", "Upgrade: websocket",
+					offer(token)),
+			} {
+				outcome := s.outcome(x)
+				if got := x.MayBeForged(x.route); got != (want && isOther) {
+					t.Errorf("%.20s in the %s from %s (%s): got %v", token, place, origin, outcome, got)
+				}
+			}
 		}
 	}
 }
