@@ -52,12 +52,13 @@ func (s *Store) ensureSchema(ctx context.Context, changes bool) error {
 		return nil
 	}
 	var postponed *postponement
+	hadTables := s.schemaSeen.Load() // before the query, or tables that another call makes meanwhile would seem gone
 	tx := &txn{ctx: ctx, db: s.db}
 	have := s.version(tx)
 	switch {
 	case tx.err != nil:
 		return tx.err
-	case have == 0 && s.schemaSeen.Load(): // for example while a backup is being restored
+	case have == 0 && hadTables: // for example while a backup is being restored
 		return errTablesGone
 	case have > schemaVersion:
 		var needs int64 // the lowest version that it requires of nodes
