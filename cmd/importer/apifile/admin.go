@@ -12,7 +12,7 @@ var adminPrefix = regexp.MustCompile(`(?i)^(.*?/admin)(/|$)`)
 // adminPrefixes returns the patterns of the admin areas. A closed one has an operation that names no credential, so the
 // service may not check who calls it. The usual places are closed even if the document has nothing there, because it
 // lacks mounted applications, hidden routers and next week's paths. In a secured one, every operation has security.
-func adminPrefixes(operations []operation) (closed, secured []string) {
+func adminPrefixes(operations []operation, guess reading) (closed, secured []string) {
 	for _, o := range operations {
 		switch found := adminPrefix.FindStringSubmatch(o.pattern); {
 		case found == nil:
@@ -28,10 +28,32 @@ func adminPrefixes(operations []operation) (closed, secured []string) {
 			closed = append(closed, usual)
 		}
 	}
+	closed, secured = guess.withOther(closed), guess.withOther(secured)
 	isClosed := func(prefix string) bool {
 		return slices.ContainsFunc(closed, func(wide string) bool { return covers(wide, prefix) })
 	}
 	return closed, slices.DeleteFunc(secured, isClosed)
+}
+
+// reading is the guess about a document whose operations begin with the path in its servers. The zero value stands for
+// any other document.
+type reading struct {
+	prefix   string // the path in servers
+	repeated bool   // the service has it only once
+}
+
+// withOther adds the paths that admin prefixes have if the guess is wrong, so that a wrong guess does not open them.
+func (r reading) withOther(prefixes []string) []string {
+	all := slices.Clone(prefixes)
+	for _, p := range prefixes {
+		switch {
+		case r.repeated:
+			all = append(all, r.prefix+p)
+		case r.prefix != "" && strings.HasPrefix(p, r.prefix+"/"):
+			all = append(all, strings.TrimPrefix(p, r.prefix))
+		}
+	}
+	return all
 }
 
 // apiPrefix matches a path up to its last segment that is api or a version.

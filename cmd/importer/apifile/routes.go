@@ -44,8 +44,8 @@ type routes struct {
 }
 
 // newRoutes chooses the routes for the operations below a root path. health are the paths of the health checks.
-func newRoutes(root string, operations []operation, health []string) *routes {
-	closed, secured := adminPrefixes(operations)
+func newRoutes(root string, guess reading, operations []operation, health []string) *routes {
+	closed, secured := adminPrefixes(operations, guess)
 	r := closedRoutes(root, operations, closed)
 	strict := closedRoutes(root, operations, slices.Concat(closed, secured))
 	written := slices.Concat(r.admin, r.uploads, r.guards)

@@ -70,30 +70,32 @@ func (s *Service) lacksPrefix(prefix string, operations []operation) bool {
 	return i < 0 || s.Probe(http.MethodOptions, operations[i].pattern).Status != http.StatusNotFound
 }
 
-// repeatsPrefix reports whether the path in the document's servers only repeats the start of its operations, so that
-// the service has /api/v1/orders, but not /api/v1/api/v1/orders.
-func (s *Service) repeatsPrefix(prefix string, operations []operation) (bool, error) {
+// beginsWith returns the path of an operation that begins with the path in the document's servers, or "". If there is
+// one, the document has two readings: the service has /api/v1/orders, or /api/v1/api/v1/orders.
+func beginsWith(prefix string, operations []operation) string {
 	i := slices.IndexFunc(operations, func(o operation) bool {
 		return o.exact && strings.HasPrefix(o.pattern, prefix+"/") && !healthPath.MatchString(o.pattern)
 	})
 	if prefix == "" || i < 0 {
-		return false, nil
+		return ""
 	}
-	path := parameterName.ReplaceAllString(operations[i].pattern, "1")
-	lacks := func(path string) bool {
-		return s.Probe != nil && s.Probe(http.MethodOptions, path).Status == http.StatusNotFound
+	return parameterName.ReplaceAllString(operations[i].pattern, "1")
+}
+
+// repeatsPrefix guesses whether the path in the document's servers only repeats the start of its operations, one of
+// which has this path.
+func (s *Service) repeatsPrefix(prefix, path string) (bool, error) {
+	if s.Probe == nil {
+		return false, fmt.Errorf("operations begin with %q, which is also the path of the first URL in the document's "+
+			"servers, so it is unclear where they are; name the running service, or remove that path from servers if "+
+			"the service has no root path or mount there", prefix)
 	}
-	switch {
-	case lacks(path):
-		return false, nil
-	case lacks(prefix + path):
-		return true, nil
-	case s.DocumentPath != "":
-		// A front end or a middleware responds to every path. But only a root path has the document below it, too.
-		return s.get(prefix+s.DocumentPath) != s.get(s.DocumentPath), nil
+	has := func(path string) bool { return s.Probe(http.MethodOptions, path).Status != http.StatusNotFound }
+	if once := has(path); once != has(prefix+path) {
+		return once, nil
 	}
-	return false, fmt.Errorf("operations begin with %q, which is also the path of the first URL in the document's "+
-		"servers, so it is unclear where they are; remove that path from servers, or name the running service", prefix)
+	// A front end or a middleware responds to both paths alike. But only a root path has the document below it, too.
+	return s.DocumentPath != "" && s.get(prefix+s.DocumentPath) != s.get(s.DocumentPath), nil
 }
 
 func (s *Service) get(path string) Response { return s.Probe(http.MethodGet, path) }

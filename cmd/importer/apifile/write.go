@@ -47,10 +47,15 @@ func Write(issuer *Issuer, s *Service, o Options) (*Files, error) {
 	}
 	operations := s.operations()
 	inServers := strings.TrimPrefix(root, s.Strip)
-	switch repeated, err := s.repeatsPrefix(inServers, operations); {
-	case err != nil:
-		return nil, err
-	case repeated:
+	var guess reading
+	if path := beginsWith(inServers, operations); path != "" {
+		guess.prefix = inServers
+		if guess.repeated, err = s.repeatsPrefix(inServers, path); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case guess.repeated:
 		root = s.Strip
 	case s.lacksPrefix(inServers, operations):
 		stripped := *s
@@ -59,7 +64,7 @@ func Write(issuer *Issuer, s *Service, o Options) (*Files, error) {
 	}
 	prefix := strings.TrimPrefix(root, s.Strip) // of the paths that the service gets
 	health := s.healthChecks(prefix, operations)
-	r := newRoutes(root, operations, health)
+	r := newRoutes(root, guess, operations, health)
 	c := newContent(issuer, s, r)
 	c.ActiveCheck, c.failedChecks = s.activeCheck(prefix, health)
 	var api bytes.Buffer

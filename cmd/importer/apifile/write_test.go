@@ -222,14 +222,21 @@ func TestThePathInServersIsStrippedIfFastAPIDoesNotServeIt(t *testing.T) {
 	}
 }
 
+// The routes for a document with /v1 in servers and in its operations. Both close the admin paths of either reading.
+const (
+	once = "/*, /v1/shop/admin/* admin, /admin/* admin, /v1/admin/* admin, /v1/v1/shop/admin/* admin, " +
+		"/v1/v1/admin/* admin"
+	twice = "/v1/*, /v1/v1/shop/admin/* admin, /v1/admin/* admin, /v1/v1/admin/* admin, /v1/shop/admin/* admin"
+)
+
 func TestThePathInServersIsIgnoredIfTheOperationsRepeatIt(t *testing.T) {
-	const once, twice = "/*, /v1/shop/admin/* admin, /admin/* admin, /v1/admin/* admin",
-		"/v1/*, /v1/v1/shop/admin/* admin, /v1/admin/* admin, /v1/v1/admin/* admin"
 	for _, c := range []struct{ document, served, want string }{
 		{"/openapi.json", "/v1/items/1", once},
 		{"/v1/openapi.json", "/v1/items/1", once},
 		{"/v1/openapi.json", "/v1/v1/items/1", twice},
 		{"/openapi.json", "/v1/items/1 /v1/v1/items/1", twice},
+		{"/openapi.json", "/openapi.json", once}, // the id must be a UUID
+		{"", "/v1/items/1 /v1/v1/items/1", twice},
 	} {
 		s := described(t, `"servers": [{"url": "https://api.acme.example/v1"}],`, "GET /v1/items/{id}", "GET /v1/shop/admin")
 		s.DocumentPath = c.document
@@ -261,7 +268,7 @@ func TestARepeatedPathInServersIsFoundIfEveryPathResponds(t *testing.T) {
 			}
 			return other
 		}
-		if got := summary(t, s); got != "/*, /v1/shop/admin/* admin, /admin/* admin, /v1/admin/* admin" {
+		if got := summary(t, s); got != once {
 			t.Errorf("with %s: got %s", name, got)
 		}
 	}
