@@ -6,6 +6,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"io"
 	"io/fs"
 	"math/rand/v2"
 	"os"
@@ -16,7 +17,7 @@ import (
 )
 
 // fuzz runs fuzz targets in the order that the seed gives, until all have run or the time is up.
-func fuzz(seed uint64, length time.Duration) error {
+func fuzz(out io.Writer, seed uint64, length time.Duration) error {
 	targets, err := functions(os.DirFS("."), "Fuzz")
 	if err != nil {
 		return err
@@ -28,14 +29,14 @@ func fuzz(seed uint64, length time.Duration) error {
 	var errs []error
 	for i, target := range targets {
 		if time.Now().After(end) {
-			fmt.Printf("%d of %d targets have run.\n", i, len(targets))
+			fmt.Fprintf(out, "%d of %d targets have run.\n", i, len(targets))
 			break
 		}
 		// By default, a worker spends up to a minute on shrinking each new input.
 		args := []string{"test", "-C", target.dir, "-vet=off", "-run=^$", "-fuzz=^" + target.Name.Name + "$",
 			"-fuzztime=" + each.String(), "-fuzzminimizetime=100x"}
-		fmt.Println("==", target.dir, target.Name)
-		if err := run(nil, "go", args...); err != nil {
+		fmt.Fprintln(out, "==", target.dir, target.Name)
+		if err := run(out, nil, "go", args...); err != nil {
 			errs = append(errs, fmt.Errorf("%s in %s: %w", target.Name, target.dir, err))
 		}
 	}

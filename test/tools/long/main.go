@@ -11,6 +11,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -38,7 +39,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(2)
 	}
-	if !playAll(chosen, *seed) {
+	if !playAll(os.Stdout, chosen, *seed) {
 		os.Exit(1)
 	}
 }
@@ -107,14 +108,13 @@ func usage() string {
 }
 
 // playAll plays each suite, also after a failure, prints a summary, and reports whether all have passed.
-func playAll(chosen []suite, seed uint64) (passed bool) {
+func playAll(terminal io.Writer, chosen []suite, seed uint64) (passed bool) {
 	var summary strings.Builder
 	passed = true
 	start := time.Now()
 	for _, s := range chosen {
-		fmt.Printf("\n=== %s\n", s.command(seed))
 		began := time.Now()
-		err := s.play(seed)
+		err := s.playAndKeep(terminal, seed)
 		result := "PASS"
 		if err != nil {
 			result, passed = "FAIL", false
@@ -124,9 +124,9 @@ func playAll(chosen []suite, seed uint64) (passed bool) {
 			fmt.Fprintf(&summary, "\t%s\n", strings.ReplaceAll(err.Error(), "\n", "\n\t"))
 		}
 	}
-	fmt.Printf("\n%s", &summary)
+	fmt.Fprintf(terminal, "\n%s", &summary)
 	if len(chosen) > 1 {
-		fmt.Printf("%10.1f min in all\n", time.Since(start).Minutes())
+		fmt.Fprintf(terminal, "%10.1f min in all\n", time.Since(start).Minutes())
 	}
 	return passed
 }
