@@ -11,6 +11,29 @@
 // a default only if that helps to choose a value, or records a constraint. Defaults that depend on other settings are
 // computed in defaults.go.
 //
+// # Files
+//
+// The prefix of a file's name says what the file does:
+//
+//	document*   declare the settings, with a file for each topic
+//	load*       are the entry points, and run the steps above
+//	syntax*     parse the text as YAML or JSON, and locate its syntax errors
+//	decode*     fill a Document from the YAML tree
+//	default*    derive defaults from other settings, and find issuers that come from a variable's default
+//	validate*   check what the types cannot express, with a file for each topic
+//	route_*     compare routes: their precedence, their overlaps, and the protections that they have
+//	lockouts*   find the callers that an edit of the file locks out
+//	alert*      parse the conditions of alert rules
+//
+// Most other files define one type of value, such as period.go and secret.go, or belong to one of these groups:
+//
+//	include.go, expand.go, sources.go           read included files and variables
+//	fields.go, scalar.go, value_checks.go       read the tags of fields, and decode and check single values
+//	problem.go, report.go, render.go, mask.go   collect problems, and print them without secrets
+//	changes.go, side_effects.go                 compare two documents for a reload
+//	effective.go, schema.go, descriptions.go    write a document as YAML, and the settings as a JSON Schema
+//	kubernetes.go, objects.go                   add objects of the Gateway API to a document
+//
 // # Precedence of routes
 //
 // A route matches only if all its conditions hold. If several routes match, these criteria decide, in this order:
