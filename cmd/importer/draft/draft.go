@@ -94,6 +94,10 @@ type Element[T any] struct {
 	optOuts []*yaml.Node // keys and values that a route has besides its Value: see [Draft.optOut]
 
 	line, end int // its first line in the text, and the one after its last
+
+	// errorHandled is set when an error has changed the element since the text was written. Other errors in its lines
+	// describe the element as it was, so they are ignored until the text is written and checked again.
+	errorHandled bool
 }
 
 // Route is a route in the making.

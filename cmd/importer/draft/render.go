@@ -126,6 +126,7 @@ func (e *Element[T]) write(f *file, text string) {
 	e.line = f.lines + 1
 	f.write(text)
 	e.end = f.lines + 1
+	e.errorHandled = false
 }
 
 // text returns the lines of the element, indented.

@@ -60,7 +60,7 @@ func (d *Draft) optOut(doc *conf.Document) {
 	}
 }
 
-// turnOff makes comments of the elements with errors. It reports whether there was one.
+// turnOff comments out the elements that have errors. It reports whether it has found such an element.
 func (d *Draft) turnOff(problems conf.Problems) (found bool) {
 	for _, p := range problems {
 		if p.Severity != conf.SeverityError {
@@ -78,10 +78,11 @@ func (d *Draft) turnOff(problems conf.Problems) (found bool) {
 	return found
 }
 
-// at returns the element that has a line of the text and is in force, or nil.
+// at returns the element to which a line of the text belongs, or nil. It skips elements that are turned off, and those
+// with an error that is already handled.
 func at[T any](elements []*Element[T], line int) *Element[T] {
 	for _, e := range elements {
-		if !e.Off && e.line <= line && line < e.end {
+		if !e.Off && !e.errorHandled && e.line <= line && line < e.end {
 			return e
 		}
 	}
@@ -98,7 +99,9 @@ func turnOff[T any](elements []*Element[T], line int, why string) bool {
 	return true
 }
 
-// turnOffRoute makes a route with an error incomplete. When it is that already, the error is in its conditions.
+// turnOffRoute handles an error in a line of a route, and reports whether the line belongs to one. The first error
+// makes the route incomplete, so a stand-in with the same conditions returns 503. If the stand-in has an error too, the
+// conditions themselves are wrong, and the route is turned off.
 func (d *Draft) turnOffRoute(line int, why string) bool {
 	e := at(d.Routes, line)
 	switch {
@@ -109,7 +112,7 @@ func (d *Draft) turnOffRoute(line int, why string) bool {
 		d.closeAround(e)
 	}
 	e.Incomplete = true
-	e.end = 0 // further errors in these lines are no news
+	e.errorHandled = true
 	e.Remark(Remark{Source: e.From, Why: why, Protects: Guarded(e)})
 	return true
 }
