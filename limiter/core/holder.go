@@ -14,15 +14,15 @@ type Holder struct {
 	Self   Incarnation
 	TermID uint64
 
-	granted     int64 // as far as replies have said
-	spent       int64 // all uses, reported or not
-	returned    int64
-	seq         uint64
-	log         Log    // own uses inside the window
-	unconfirmed uint32 // the newest uses in spent that no reply has confirmed
-	unsent      uint32 // of these, the ones that the last Take does not report
-	span        Stamp  // of the window, as passed to Expire last
-	reclaimed   bool
+	granted    int64 // as far as replies have said
+	spent      int64 // all uses, reported or not
+	returned   int64
+	seq        uint64
+	log        Log    // own uses inside the window
+	unreported uint32 // the newest uses in spent, which the authority has not acknowledged
+	unsent     uint32 // the unreported uses that were made after the last Take
+	span       Stamp  // of the window, as passed to Expire last
+	reclaimed  bool
 }
 
 // Tokens is how many tokens can be spent now.
@@ -42,7 +42,7 @@ func (h *Holder) Row() Row {
 // most Tokens.
 func (h *Holder) Use(at Stamp, n int64, maxRuns int) {
 	h.spent += n
-	h.unconfirmed += uint32(n) // both are at most what the authority grants without hearing of uses
+	h.unreported += uint32(n) // both are at most what the authority grants without hearing of uses
 	h.unsent += uint32(n)
 	h.log.Put(at, uint32(n), maxRuns)
 	if h.Tokens() < 0 && !h.reclaimed {
@@ -58,10 +58,12 @@ func (h *Holder) Return(n int64) {
 	}
 }
 
-// Unreported is how many uses no reply has confirmed.
-func (h *Holder) Unreported() int64 { return int64(h.unconfirmed) }
+// Unreported returns the number of uses that the authority may not know. A use counts as reported only when a reply has
+// acknowledged the Take that carried it.
+func (h *Holder) Unreported() int64 { return int64(h.unreported) }
 
-// Unsent is how many uses were in no Take yet. Unlike the other unreported ones, they cannot be in a table.
+// Unsent returns the number of unreported uses that no Take has carried yet. The authority's table cannot have these,
+// whereas it may already have the other unreported uses.
 func (h *Holder) Unsent() int64 { return int64(h.unsent) }
 
 // Used is the number of own uses inside the window.
@@ -94,10 +96,10 @@ func (h *Holder) Disclaim(n int64) {
 	h.returned += n
 }
 
-// Take makes the next message to the authority. It reports every use that no reply has confirmed. It may be
+// Take makes the next message to the authority. It carries all unreported uses. It may be
 // sent again, or be replaced by the next one.
 func (h *Holder) Take(now Stamp, want int64) Take {
-	return h.message(now, int64(h.unconfirmed), want, reportRuns)
+	return h.message(now, int64(h.unreported), want, reportRuns)
 }
 
 // FullTake is Take with all uses inside the window, for an authority that may know nothing.
@@ -224,7 +226,7 @@ func (h *Holder) Apply(r Reply) {
 		}
 	}
 	if r.Seq == h.seq {
-		h.unconfirmed = min(h.unconfirmed, h.unsent)
+		h.unreported = min(h.unreported, h.unsent)
 	}
 }
 

@@ -96,7 +96,7 @@ func (m *model) id() string {
 	log(&m.table.Log)
 	for i := range m.holders {
 		h := &m.holders[i]
-		num(h.granted, h.spent, h.returned, int64(h.unconfirmed), int64(h.seq), int64(h.unsent))
+		num(h.granted, h.spent, h.returned, int64(h.unreported), int64(h.seq), int64(h.unsent))
 		log(&h.log)
 		if row := m.table.find(h.Self); row != nil {
 			num(row.Granted, row.Used, row.Returned, int64(row.seq), int64(row.seen))

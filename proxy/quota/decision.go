@@ -7,16 +7,17 @@ import (
 	"sluice/limiter"
 )
 
-// decision is the limiter's decision about a transaction. The zero value stands for none.
+// decision is the limiter's decision about a transaction. The zero value means that the limiter has decided nothing.
 type decision struct {
-	lines    []line // each has its own part of the decision
-	tightest *line  // the one whose numbers the client sees first
+	lines    []line // one for each limit of the request, with the result for that limit
+	tightest *line  // the line of the limit that the rate limit headers report first
 
-	admitted    bool
-	wouldReject bool // a lifted line did not fit
+	admitted bool
+	// wouldReject is set if the request exceeds a limit that is not enforced, because of shadow mode or a bypass.
+	wouldReject bool
 	zone        limiter.Zone
 
-	// These are the numbers of the tightest line, or of its burst if that has rejected the request.
+	// These numbers describe the tightest limit. If its burst limit has rejected the request, they describe that.
 	limit, remaining int64
 	resetUnixSec     int64
 	retryAfter       time.Duration
@@ -26,12 +27,12 @@ type decision struct {
 type operation uint8
 
 const (
-	charge        operation = iota // the only one that takes tokens
-	refuseIfSpent                  // there is no decision unless a limit is known to be used up
-	peek
+	charge        operation = iota // decides, and is the only operation that takes tokens
+	refuseIfSpent                  // rejects if a limit is known to be used up, and otherwise decides nothing
+	peek                           // reads the state of the limits
 )
 
-// ask passes the charges of all lines to the limiter, and gives each line its result.
+// ask passes the charges of all lines to the limiter, and stores the result for each limit in its line.
 func (t *transaction) ask(op operation) decision {
 	if len(t.lines) == 0 {
 		return decision{}
@@ -63,7 +64,7 @@ func (t *transaction) ask(op operation) decision {
 	}
 }
 
-// payBursts charges the bursts of the lines ahead of their quotas.
+// payBursts charges the burst limits before the quotas. The request records them, so that none is charged twice.
 func (t *transaction) payBursts() {
 	req := t.request
 	for i := range t.lines {

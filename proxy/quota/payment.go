@@ -46,7 +46,7 @@ func (p *Payment) takeHolds(lines []line) {
 		l := &p.lines[i]
 		ch := &l.charge
 		switch {
-		case ch.Hold.ID == 0, l.wouldReject: // a lifted line that did not fit takes nothing
+		case ch.Hold.ID == 0, l.wouldReject: // a limit that is exceeded but not enforced is not charged
 			l.price = price{}
 		case l.price.metered:
 			l.held = l.quota.Held

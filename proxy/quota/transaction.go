@@ -23,14 +23,14 @@ type line struct {
 	price  price
 	limit  *rateLimit
 	role   role
-	lifted bool // limits.mode or a bypass lets the request pass even if it does not fit
+	lifted bool // the limit is not enforced, because of shadow mode or a bypass
 
 	payer       *rateLimit    // limit, or the reserve that is charged in its place
 	renewsAfter time.Duration // of limit, if that is used up
 
 	charge      limiter.Charge // at payer
 	quota       limiter.Quota  // of payer, after the last decision
-	wouldReject bool           // the line is lifted, and did not fit
+	wouldReject bool           // the request exceeds the limit, and passes only because that is lifted
 
 	held   int64       // tokens that an open payment holds at payer
 	expiry *time.Timer // settles a fixed cost unless it is stopped; nil: the hold lasts until the end
