@@ -308,7 +308,11 @@ alerts: {rules: {budget: "> 90%"}}
 			shows("remaining 0.2,", "explain", resp.Header.Get("X-Request-Id"))
 			g.Client(t).Get("/", testkit.Bearer(bearer)).Want(http.StatusOK) // by a new connection, so to the new process
 			shows("acme has spent 9.8 of 10 USD", "alerts", "list")
-			shows("", "tenant", "raise", "acme", "--route", "llm", "--requests", "25", "--for", "1h", "--reason", "launch")
+			out, code := cli.Combined(t, "tenant", "raise", "acme", "--route", "llm", "--requests", "25", "--for", "1h",
+				"--reason", "launch", "-c", g.Config)
+			if want := "llm to 25/1h for "; code != 0 || !strings.Contains(out, want) {
+				t.Fatalf("the raise exits with %d, want 0 and %q in\n%s", code, want, out)
+			}
 			awaitUsage(t, g.Config, "acme", `25 USD/1h +9.8 USD +15.2 USD`)
 		})
 	}
