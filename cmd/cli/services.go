@@ -14,13 +14,13 @@ import (
 )
 
 func newService() *cobra.Command {
-	cmd := newCommand("service", "Show services and their endpoints, and drain an endpoint")
+	cmd := newCommand("service", "Show services and their instances, and drain an instance")
 	cmd.Example = `  sluice service list
   sluice service drain items http://10.0.0.7:8000 --for 1h --reason "a new kernel"
   sluice service undrain k3v9q2xw7d`
 	a := view[configapi.Service]{newAPI(Group(cmd)), printServices}
-	list := newCommand("list", "List the services, and their endpoints as every node sees them", "ls")
-	undrain := newCommand("undrain DRAIN", "End the drain of an endpoint")
+	list := newCommand("list", "List the services, and their instances as every node sees them", "ls")
+	undrain := newCommand("undrain DRAIN", "End the drain of an instance")
 	cmd.AddCommand(
 		a.listingWhole(list, "services"),
 		serviceDrain(view[configapi.Drain]{a.api, printDrains}),
@@ -30,10 +30,10 @@ func newService() *cobra.Command {
 }
 
 func serviceDrain(a view[configapi.Drain]) *cobra.Command {
-	cmd := newCommand("drain SERVICE ENDPOINT", "Stop sending new requests to an endpoint, on every node")
+	cmd := newCommand("drain SERVICE INSTANCE", "Stop sending new requests to an instance, on every node")
 	cmd.Long = `Requests in progress finish; list shows when none is left. With --for the drain ends by itself,
 otherwise after undrain. Reloads, restarts and upgrades do not end it.`
-	cmd.Args = argsFrom(2, 2, "a SERVICE and an ENDPOINT, such as items http://10.0.0.7:8000")
+	cmd.Args = argsFrom(2, 2, "a SERVICE and an INSTANCE, such as items http://10.0.0.7:8000")
 	cmd.Flags().String("for", "", "how long, such as 15m, 2h or 7d. Default: until undrain")
 	addReason(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -94,7 +94,7 @@ func heldBy(c configapi.CapacitySeen) string {
 	return orDash(strings.Join(words, ", "))
 }
 
-// stateWords describes an endpoint by how many of the nodes see it in each state.
+// stateWords describes an instance by how many of the nodes see it in each state.
 func stateWords(states map[string]int, nodes int) (words []string) {
 	for _, state := range configapi.EndpointStates {
 		if n := states[state]; n == nodes {
