@@ -14,8 +14,9 @@ x-service: &service                         # the settings that all services sha
 services:
   items:
     <<: *service
-    # A tenant's further requests wait behind its own. Write three quarters of what the service handles at once:
-    # FastAPI has 40 threads in each worker. Remove it if all handlers are async def and share no pool of connections.
+    # A tenant's further requests wait behind its own. Set per_tenant to 75 % of the requests that the service can
+    # handle at once. A FastAPI worker handles 40, so use 30 for each worker. Remove capacity if all handlers are
+    # async def and share no pool of connections.
     capacity: {per_tenant: 30, wait: 1m}
   # The same upstream without slots, for uploads, long polls and every handler that calls request.is_disconnected().
   # At items, a closed poll would take the next message and lose it. Drain an instance in both services.
