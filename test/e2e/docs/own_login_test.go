@@ -180,7 +180,7 @@ func TestTheWebhookOfTheGuideAdmitsItsProviderAndInspectsNothingForStrangers(t *
 	api := gateways.GuideBlocks(t, "authorization.md", "Use your own login")[0]
 	route := gateways.GuideBlocks(t, "limits.md", "Receive webhooks")[0] + "    authorizer: \"\"\n"
 	const addresses = "ip: {allow: [192.0.2.0/24]}"
-	expect.Parts(t, repositoryFile(t, "docs/guides/limits.md"), addresses, "`waf: {mode: off}` in its place")
+	expect.Parts(t, repositoryFile(t, "docs/guides/limits.md"), addresses, "`waf: {mode: off}` in place of `ip`")
 	attack := testkit.JSON(map[string]string{"q": "' OR 1=1--"})
 
 	for setting, strangerGets := range map[string]int{
