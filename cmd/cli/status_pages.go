@@ -28,10 +28,12 @@ func printPages(cmd *cobra.Command, a api) {
 func writePages(w io.Writer, active []alert.View) {
 	var outages, others []*alert.View
 	for i := range active {
-		switch v := &active[i]; {
+		v := &active[i]
+		isHeldBack := v.Cause != "" && !v.LateCause
+		switch {
 		case v.Kind == alert.Outage:
 			outages = append(outages, v)
-		case v.Cause != "" && !slices.ContainsFunc(active, func(cause alert.View) bool { return cause.Rule == v.Cause }):
+		case isHeldBack && !slices.ContainsFunc(active, func(cause alert.View) bool { return cause.Rule == v.Cause }):
 		case v.Severity == "page":
 			others = append(others, v)
 		}

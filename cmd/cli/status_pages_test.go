@@ -20,8 +20,10 @@ func TestStatusListsEveryPageAndNoTicket(t *testing.T) {
 		view("p99", "ticket", "route a is slow", "sluice logs"),
 		view("upstream_down", "page", "an instance is down", ""),
 		view("mine", "page", "its cause has ended", ""),
+		view("sent", "page", "a later cause has ended", ""),
 	}
 	active[6].Cause = "disk"
+	active[7].Cause, active[7].LateCause = "disk", true
 	active[0].Cause = "upstream_down"
 	active[1].State, active[1].Silenced = alert.Recovering, true
 	var out strings.Builder
@@ -38,6 +40,8 @@ next: sluice logs --route b
 node_lost: node gw-3 is down
 
 upstream_down: an instance is down
+
+sent, by disk: a later cause has ended
 
 `
 	if out.String() != want {

@@ -5,9 +5,12 @@ import (
 	"time"
 )
 
+// beyondChance is how many times its threshold an error rate must exceed to be more than a peak of the usual errors.
+const beyondChance = 3
+
 // holdBack sets the causes of the next alerts. An alert whose cause has gone stays held back until it meets its
 // condition. After a repair, it may be recovering, or a few usual errors may keep it above its clear threshold, and
-// receivers would take it for a new fault. So few failures that they may be chance must also last for the rule's time.
+// receivers would take it for a new fault. Failures that may be chance must also last for the rule's time.
 func (e *Evaluator) holdBack(c *Config, m *Measurements, known, next map[string]*Alert, now time.Time) {
 	e.beyondSince = beyondSince(e.beyondSince, next, now)
 	isDue := func(a *Alert) bool {
@@ -20,13 +23,28 @@ func (e *Evaluator) holdBack(c *Config, m *Measurements, known, next map[string]
 		hasNewLeftovers = false
 		for id, was := range known {
 			a := next[id]
-			wasHeldBack := was.isFiring() && was.Cause != ""
+			wasHeldBack := was.isFiring() && !was.isSent()
 			if wasHeldBack && a != nil && a.isFiring() && a.Cause == "" && !isDue(a) {
 				leftover := *a
 				leftover.Cause, leftover.isLeftover = was.Cause, true
 				next[id] = &leftover
 				hasNewLeftovers = true
 			}
+		}
+	}
+	markLateCauses(known, next)
+}
+
+// markLateCauses sets [Alert.LateCause] of the next alerts.
+func markLateCauses(known, next map[string]*Alert) {
+	for id, a := range next {
+		if a == nil {
+			continue
+		}
+		if isLate := a.isFiring() && a.Cause != "" && known[id].isSent(); isLate != a.LateCause {
+			marked := *a
+			marked.LateCause = isLate
+			next[id] = &marked
 		}
 	}
 }

@@ -51,14 +51,47 @@ func TestBurstsOfFailuresAfterTheCauseAreSent(t *testing.T) {
 }
 
 func TestAHeldBackPageEndsWhenOnlyOneTenantStillFails(t *testing.T) {
-	others := &flow{"b", "api", "", 180, time.Millisecond, 1}
+	for _, perMinute := range []float64{60, 12} { // the second is below the minimum of tenant_errors
+		others := &flow{"b", "api", "", 120, time.Millisecond, 1}
+		p := newPlatform(t, 1, &flow{"a", "api", "", perMinute, time.Millisecond, 1}, others)
+		p.signals = []Signal{{UpstreamDown, map[string]string{"service": "app"}, 1}}
+		p.expect(t, 200*time.Second, "firing upstream_down service=app")
+		p.signals, others.failing = nil, 0
+		p.expect(t, 4*time.Minute, "resolved upstream_down service=app", "firing tenant_errors route=api, tenant=a")
+		if slices.ContainsFunc(p.List(), func(v View) bool { return v.Rule == ErrorRate && v.isOpen() }) {
+			t.Errorf("with %v requests a minute, error_rate is still open", perMinute)
+		}
+	}
+}
+
+// A restart of the service is a usual response to the page, and gives it a cause for a moment.
+func TestAPageThatWasSentOutlastsALaterCause(t *testing.T) {
+	others := &flow{"b", "api", "", 120, time.Millisecond, 1}
 	p := newPlatform(t, 1, &flow{"a", "api", "", 60, time.Millisecond, 1}, others)
+	p.expect(t, 4*time.Minute, "firing error_rate route=api")
+	others.failing = 0
+	p.expect(t, 2*time.Minute)
 	p.signals = []Signal{{UpstreamDown, map[string]string{"service": "app"}, 1}}
-	p.expect(t, 200*time.Second, "firing upstream_down service=app")
-	p.signals, others.failing = nil, 0
-	p.expect(t, 4*time.Minute, "resolved upstream_down service=app", "firing tenant_errors route=api, tenant=a")
-	if slices.ContainsFunc(p.List(), func(v View) bool { return v.Rule == ErrorRate && v.isOpen() }) {
-		t.Error("error_rate is still open")
+	p.expect(t, simulatedStep)
+	p.signals = nil
+	p.expect(t, 10*time.Minute)
+}
+
+func TestAPeakOfTheUsualErrorsAfterTheRepairDoesNotPage(t *testing.T) {
+	for seed := range uint64(20) {
+		p := newPlatform(t, seed)
+		for i := range 10 {
+			p.flows = append(p.flows, &flow{fmt.Sprint("t", i), "api", "", 12, time.Millisecond, 1})
+		}
+		p.signals = []Signal{{UpstreamDown, map[string]string{"service": "app"}, 1}}
+		p.expect(t, 4*time.Minute, "firing upstream_down service=app")
+		p.signals = nil
+		for _, f := range p.flows {
+			f.failing = .02
+		}
+		if sent := p.pass(t, 10*time.Minute); slices.Contains(sent, "firing error_rate route=api") {
+			t.Errorf("seed %d: sent %q", seed, sent)
+		}
 	}
 }
 

@@ -51,6 +51,9 @@ type Alert struct {
 	// Cause is the rule of another alert that explains this one. Receivers are notified only of that one.
 	Cause string `json:"cause,omitempty"`
 
+	// LateCause says that the alert had fired on its own before it got its cause. So it was never held back.
+	LateCause bool `json:"late_cause,omitempty"`
+
 	// ReportedBy is the node that evaluates an alert of node_lost while it reaches no majority. That node may itself be
 	// the one that is cut off.
 	ReportedBy string `json:"reported_by,omitempty"`
@@ -68,6 +71,9 @@ type Alert struct {
 // isFiring reports whether receivers regard the alert as firing.
 func (a *Alert) isFiring() bool { return a.State == Firing || a.State == Recovering }
 
+// isSent reports whether the alert fires, and is not held back by a cause. a may be nil.
+func (a *Alert) isSent() bool { return a != nil && a.isFiring() && (a.Cause == "" || a.LateCause) }
+
 // next returns the next state of an alert, or nil when there is no alert. was is nil when there was none, and
 // s is nil when the rule has no value. It is a pure function and does not change was.
 func (r *Rule) next(was *Alert, labels map[string]string, s *Sample, now time.Time) *Alert {
@@ -81,7 +87,7 @@ func (r *Rule) next(was *Alert, labels map[string]string, s *Sample, now time.Ti
 	next.Share = r.Share
 	beyond := s != nil && r.Fire.Matches(s.Value) && !s.Customers.areTooFew() && !s.isNarrow
 	next.isBeyond = beyond
-	next.mayBeChance = beyond && r.Kind == ErrorRate && s.failures < leastFailures
+	next.mayBeChance = beyond && r.Kind == ErrorRate && (s.failures < leastFailures || !r.Fire.Matches(s.Value/beyondChance))
 	clear, clearFor := s == nil || s.isNarrow || r.Clear.Matches(s.Value), r.Clear.For
 	if !clear && s.Customers.areTooFew() && !r.Fire.Matches(s.Value) {
 		clear, clearFor = true, max(clearFor, leftoverTime)

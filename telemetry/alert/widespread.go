@@ -52,8 +52,8 @@ func (e *Evaluator) findNarrowFaults(c *Config, m *Measurements, known map[strin
 	found := narrowFaults{map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]Sample{}}
 	before := e.streaks
 	e.streaks = map[string]streak{}
-	ticketsAreSilenced := slices.ContainsFunc(e.Silences(), func(s Silence) bool {
-		return s.Rule == tenantErrors && len(s.Labels) == 0
+	silencesOfAllTenants := slices.DeleteFunc(e.Silences(), func(s Silence) bool {
+		return s.Rule != tenantErrors || s.Labels["tenant"] != ""
 	})
 	for i := range c.Rules {
 		r := &c.Rules[i]
@@ -70,8 +70,7 @@ func (e *Evaluator) findNarrowFaults(c *Config, m *Measurements, known map[strin
 				continue
 			}
 			id := identify(r.Name, clipped(labelsOf(key)))
-			isSent := known[id] != nil && known[id].isFiring() && known[id].Cause == ""
-			mayBegin := r.Fire.Matches(share) && !isSent
+			mayBegin := r.Fire.Matches(share) && !known[id].isSent()
 			f := failuresOf(report, key)
 			ticketID, ticket := c.ticketFor(f.worst, m, r.Fire.For)
 			mayExcuse := false
@@ -83,14 +82,16 @@ func (e *Evaluator) findNarrowFaults(c *Config, m *Measurements, known map[strin
 				if !ok {
 					s.since = now
 				}
-				mayExcuse = ticket.isDue && f.areMostlyOneTenants() && !ticketsAreSilenced && !e.admitsVisitors(key.Name)
+				isSilenced := matched(silencesOfAllTenants, &Alert{Rule: tenantErrors, Labels: ticket.Labels})
+				mayExcuse = ticket.isDue && f.areMostlyOneTenants() && !isSilenced && !e.admitsVisitors(key.Name)
 				isExcused := mayExcuse && f.spareOthers(r)
 				if isExcused {
 					s.excuse = ticketID
 				}
 				e.streaks[id] = s
 				found.tickets[s.excuse] = true
-				found.overdue[id] = now.Sub(s.since) >= r.Fire.For && !s.isReported(r, known[s.excuse], now)
+				isHeldBack := known[id] != nil && known[id].isFiring() // its streak is that of its cause
+				found.overdue[id] = !isHeldBack && now.Sub(s.since) >= r.Fire.For && !s.isReported(r, known[s.excuse], now)
 				found.routes[id] = isExcused && !found.overdue[id]
 			}
 			// A ticket that has begun lasts as long as the route's alert would, so it survives a varying share.

@@ -90,13 +90,21 @@ func TestWhichFailuresOfARoutePage(t *testing.T) {
 		t.Errorf("where a stranger may count as a tenant: sent %q, want %q", got, page)
 	}
 
-	for want, labels := range map[string]map[string]string{page: nil, "": {"tenant": "a"}} {
+	for _, c := range []struct {
+		labels map[string]string
+		want   string
+	}{
+		{nil, page},
+		{map[string]string{"route": "api"}, page},
+		{map[string]string{"route": "other"}, ticket},
+		{map[string]string{"tenant": "a"}, ""},
+	} {
 		p := newPlatform(t, 1)
-		if err := p.Silence(&Silence{ID: "1", Rule: tenantErrors, Labels: labels, Until: p.now.Add(time.Hour)}); err != nil {
+		if err := p.Silence(&Silence{ID: "1", Rule: tenantErrors, Labels: c.labels, Until: p.now.Add(time.Hour)}); err != nil {
 			t.Fatal(err)
 		}
-		if got := sentFor(t, p, bug); got != want {
-			t.Errorf("with a silence for the tickets of %v: sent %q, want %q", labels, got, want)
+		if got := sentFor(t, p, bug); got != c.want {
+			t.Errorf("with a silence for the tickets of %v: sent %q, want %q", c.labels, got, c.want)
 		}
 	}
 }

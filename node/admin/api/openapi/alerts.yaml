@@ -191,6 +191,7 @@ components:
             why: {type: string, description: "The commonest cause, in words."}
             status: {type: string, description: "The status of its requests, as a search of the log takes it."}
             pattern: {type: string, description: A regular expression that selects their lines among those with that status.}
+        late_cause: {type: boolean, description: "The alert had fired on its own before it got its cause, so it was not held back."}
         reported_by: {type: string, description: "Of node_lost: the evaluating node, if it reaches no majority and so may itself be cut off."}
         command: {type: string, description: "A sluice command that helps to find the cause. For the kind credential_suspected, it bans the caller. For limits_lost, it opens the quotas."}
         runbook: {type: string, description: The section of the manual about this alert.}

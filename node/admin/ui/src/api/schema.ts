@@ -6802,6 +6802,8 @@ export interface components {
             labels?: {
                 [key: string]: string;
             };
+            /** @description The alert had fired on its own before it got its cause, so it was not held back. */
+            late_cause?: boolean;
             /** @description Of node_lost: the evaluating node, if it reaches no majority and so may itself be cut off. */
             reported_by?: string;
             rule: string;
