@@ -31,6 +31,7 @@ authorizers:
   fails: {service: app, path: /500, copy_headers: [X-Tenant-ID], credential: "cookie:sid"}
 routes:
   - {path: /named/*, service: app, authorizer: names}
+  - {path: /wide/*, service: app, authorizer: names, cors: {origins: ["https://*.app.example"], credentials: true}}
   - {path: /unnamed, service: app, authorizer: denies}
   - {path: /undecided, service: app, authorizer: fails}
   - {path: /events/*, service: app, token_from: [query]}
@@ -255,6 +256,7 @@ func endings() map[string]ending {
 		},
 		"an authorizer's cookie":              fromPage("/named/403", ours, cookie).leaves(denied(403)),
 		"one from another site":               fromPage("/named/403", theirs, cookie).leaves(uncounted),
+		"one from a subdomain that may":       fromPage("/wide/403", "https://a.app.example", cookie).leaves(denied(403)),
 		"a wrong one from another site":       fromPage("/unnamed", theirs, cookie).leaves(uncounted),
 		"an authorizer's field from any site": fromPage("/named/403", theirs, "X-Session: a").leaves(denied(403)),
 		"an authorizer's 500": fromPage("/undecided", ours, cookie).

@@ -178,9 +178,10 @@ func (x *Identification) MayBeForged(rt *Route) bool {
 		policy = rt.CORS
 	}
 	tenant, _ := x.Proven()
-	isWrittenByPage := x.location == auth.LocationQuery || x.location == auth.LocationSubprotocol || x.subprotocol != ""
+	isWrittenByPage := x.location == auth.LocationQuery || x.location == auth.LocationSubprotocol ||
+		x.subprotocol != "" || x.hasStrayKey
 	needsNoSecret := x.isAddedByBrowser(rt) || (isWrittenByPage && tenant == "")
-	return needsNoSecret && !errors.Is(x.failure, errForeignPage) && x.isFromOtherSite(policy)
+	return needsNoSecret && !errors.Is(x.failure, errForeignPage) && x.isFromOtherSite(policy.SharesCookiesWith)
 }
 
 // isAddedByBrowser reports whether the credential is a session, a client certificate or an authorizer's cookie.

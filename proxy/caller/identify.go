@@ -38,6 +38,7 @@ type Identification struct {
 	route       *Route             // that has accepted the request; nil: none yet
 
 	inAuthorization bool // the client has sent Authorization, and not the field for API keys
+	hasStrayKey     bool // Credential is only text in the form of an API key, in a field such as Referer
 	signed          bool // a trusted issuer has signed the token, which may be wrong in other ways
 
 	loginStorage *weblogin.State

@@ -32,7 +32,7 @@ func (x *Identification) ServeLogin(
 	routes *router.Router, policy *cors.Policy, admits func(*auth.Identity) bool,
 ) *login.Reply {
 	x.Login.Request.Page = reject.PrefersHTML(x.head.Field("Accept"))
-	x.Login.Request.Foreign = x.isFromOtherSite(policy)
+	x.Login.Request.Foreign = x.isFromOtherSite(policy.Lists)
 	return x.Login.Serve(func(target string) *login.App { return x.loginAt(routes, target) }, admits)
 }
 

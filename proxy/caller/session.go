@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"strings"
 
-	"sluice/proxy/cors"
 	"sluice/proxy/weblogin"
 	"sluice/proxy/wire/header"
 	"sluice/tenant/auth"
@@ -74,7 +73,7 @@ func (x *Identification) useSession(rt, other *Route) error {
 	method := x.head.HTTP.Method
 	safeMethod := method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions
 	onlyReads := safeMethod && x.head.Field("Upgrade") == nil && !x.callsSelfService(rt)
-	if !onlyReads && x.isFromOtherSite(rt.CORS) {
+	if !onlyReads && x.isFromOtherSite(rt.CORS.Lists) {
 		return errForeignPage
 	}
 	if token := state.Authorization(); token != nil {
@@ -97,8 +96,8 @@ func (x *Identification) callsSelfService(rt *Route) bool {
 // isFromOtherSite reports whether a page has sent the request that may not act for the visitor. A form of the host's
 // own page has the origin null under Referrer-Policy: no-referrer. No wildcard counts, because the sibling
 // domains of a platform are those of its customers.
-func (x *Identification) isFromOtherSite(policy *cors.Policy) bool {
-	return header.Single(x.head.Field("Sec-Fetch-Site")) != "same-origin" && x.head.IsFromOtherPage(policy.Lists)
+func (x *Identification) isFromOtherSite(trusts func(origin string) bool) bool {
+	return header.Single(x.head.Field("Sec-Fetch-Site")) != "same-origin" && x.head.IsFromOtherPage(trusts)
 }
 
 // HasSession reports whether the request has a session that counts for its route.

@@ -91,6 +91,19 @@ func TestARequestMayBeForgedIfAPageCanWriteItsCredential(t *testing.T) {
 	}
 }
 
+func TestARequestMayBeForgedIfOnlyItsRefererHasAKey(t *testing.T) {
+	s := newSite(t)
+	s.rules.keyPrefix = "slc"
+	key := "slc_live_" + strings.Repeat("a", 50)
+	for field, want := range map[string]bool{"Referer: https://other.example/": true, "Authorization: Bearer ": false} {
+		x := s.open("/none", "Sec-Fetch-Site: cross-site", field+key)
+		x.StripCredentials()
+		if got := x.MayBeForged(nil); !x.HadCredential() || got != want {
+			t.Errorf("%s: has a credential: %v; may be forged: %v", field, x.HadCredential(), got)
+		}
+	}
+}
+
 func TestASessionCountsOnlyForTheRoutesOfItsApplication(t *testing.T) {
 	s := newSite(t)
 	shop, wiki := s.logIn("/oauth2"), s.logIn("/wiki-login")

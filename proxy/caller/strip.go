@@ -83,6 +83,7 @@ func (x *Identification) stripKey(name, prefix string) {
 	h := x.head.HTTP.Header
 	if x.Credential.Text == "" {
 		x.Credential = auth.Credential{Text: h[name][0], Key: true}
+		x.hasStrayKey = name != "Authorization" && name != x.rules.keyHeader
 	}
 	switch name {
 	case "Cookie":
