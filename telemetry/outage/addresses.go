@@ -32,6 +32,10 @@ type address struct {
 	Other    uint32     // the last minute in which another customer was there; 0: none was
 }
 
+func (a address) hasOneCustomer(now time.Time) bool {
+	return isWithinDay(a.Last, now) && !isWithinDay(a.Other, now)
+}
+
 // place is an address, with more about its last customer.
 type place struct {
 	address
@@ -55,13 +59,18 @@ func (t *addresses) hash(network [16]byte) uint64 {
 	return binary.BigEndian.Uint64(t.mac.Sum(t.buf[:0]))
 }
 
-// note records that a customer has been at an address, and what it has called.
+// note records that a customer has been at an address, and what it has called. A tenant does not share its address with
+// a subject, which may be one of its users before the choice of a tenant, or with a token that has lost that claim.
 func (t *addresses) note(from source, over TLS, now time.Time) {
 	h := t.hash(from.network)
 	a, seen := t.byHash[h]
 	switch {
 	case !seen:
 		makeRoom(t.byHash, maxAddresses, func(a place) uint32 { return a.Last })
+	case !from.isTenant && a.isTenant && a.hasOneCustomer(now):
+		return
+	case from.isTenant && !a.isTenant && a.Customer != from.customer:
+		a.called = called{}
 	case a.Customer != from.customer:
 		a.Other, a.called = a.Last, called{}
 	}
@@ -76,7 +85,7 @@ func (t *addresses) note(from source, over TLS, now time.Time) {
 // ofOnlyCustomer returns the entry of an address. It is zero if the last day has seen no customer there, or several.
 func (t *addresses) ofOnlyCustomer(network [16]byte, now time.Time) place {
 	a := t.byHash[t.hash(network)]
-	if !isWithinDay(a.Last, now) || isWithinDay(a.Other, now) {
+	if !a.hasOneCustomer(now) {
 		return place{}
 	}
 	return a

@@ -63,7 +63,8 @@ func (w *Watch) ObserveHandshake(h *Handshake, now time.Time) {
 		return
 	}
 	w.window.advance(now)
-	w.addLocked(p.Customer, counts{tally: tally{Unanswered: 1}}, Cause{Fate: Unconnected, Reason: h.Reason, Listener: h.TLS.Listener})
+	one := counts{tally: tally{Unanswered: 1}, Commonplace: 1}
+	w.addLocked(p.Customer, one, Cause{Fate: Unconnected, Reason: h.Reason, Listener: h.TLS.Listener})
 }
 
 // FailingHandshakes returns the commonest cause on this node, if that is a handshake and the alert is pending or fires.

@@ -74,6 +74,17 @@ func TestAHandshakeFromASharedAddressDoesNotCount(t *testing.T) {
 	want(t, "one of four", s.failHandshakes(3*time.Minute, 4, withCert), Census{3, 3, alerting})
 }
 
+// A job without the CA, or a web page, fails handshakes at the address of a customer who is served.
+func TestAnAnswerCancelsTheEarlierHandshakesOfItsCustomer(t *testing.T) {
+	s := newSite(1)
+	s.play(5*time.Minute, overTLS(api, tenants(4, answer))...)
+	for range 100 {
+		s.failHandshakes(2*step, 4, withCert)
+		want(t, "beside answers", s.step(overTLS(api, tenants(4, answer))...), Census{Voters: 4})
+	}
+	want(t, "without answers", s.failHandshakes(time.Minute, 4, withCert), Census{4, 4, alerting})
+}
+
 func TestStrangersHideNoHandshake(t *testing.T) {
 	s := newSite(1)
 	s.play(20*time.Minute, overTLS(api, tenants(4, answer))...)

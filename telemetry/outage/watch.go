@@ -50,15 +50,8 @@ func (w *Watch) collectLocked(now time.Time) {
 	w.window.advance(now)
 	for _, b := range w.taken { // first, because they may show that an address is shared
 		for from, t := range b.known {
-			// A subject at a tenant's address may be a user whose token has lost the tenant. It must not displace that
-			// tenant, or gain a vote beside it. Nor do its answers count for the tenant, or it could hide an outage.
-			isGuest := !from.isTenant && w.addresses.ofOnlyCustomer(from.network, now).isTenant
-			if !isGuest {
-				w.addresses.note(from, b.tls[from], now)
-			}
-			if !isGuest || w.votes[from.customer].HasVote {
-				w.addLocked(from.customer, t, b.causes[from])
-			}
+			w.addresses.note(from, b.tls[from], now)
+			w.addLocked(from.customer, t, b.causes[from])
 		}
 	}
 	for _, b := range w.taken {

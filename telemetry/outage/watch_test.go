@@ -185,7 +185,7 @@ func subjects(n int, c Cause) []Ending {
 	return list
 }
 
-func TestASubjectNeitherDisplacesATenantNorGainsAVoteBesideIt(t *testing.T) {
+func TestASubjectDoesNotDisplaceATenant(t *testing.T) {
 	for name, play := range map[string]func(*site){
 		"one answer": func(s *site) { s.step(subjects(4, answer)...) },
 		"a minute":   func(s *site) { s.play(time.Minute, subjects(4, answer)...) },
@@ -202,10 +202,28 @@ func TestASubjectNeitherDisplacesATenantNorGainsAVoteBesideIt(t *testing.T) {
 		s.play(30*time.Minute, tenants(4, answer)...)
 		play(s)
 		s.play(time.Minute, subjects(4, wrong403)...)
-		for range 12 {
-			want(t, name, s.step(subjects(4, wrong403)...), Census{4, 4, wrong403})
+		for range 12 { // an answer may have given each subject a vote beside its tenant's
+			got := s.step(subjects(4, wrong403)...)
+			if got.CutOff < 4 || 2*got.CutOff <= got.Voters || got.Cause != wrong403 {
+				t.Errorf("%s: got %+v", name, got)
+			}
 		}
 	}
+}
+
+func TestATenantTakesTheAddressOfTheSubjectThatHasLoggedIn(t *testing.T) {
+	s := newSite(1)
+	s.step(subjects(4, answer)...)
+	s.play(30*time.Minute, tenants(4, answer)...)
+	want(t, "wrong 401s", s.play(3*time.Minute, strangers(4, wrong401)...), Census{4, 4, wrong401})
+}
+
+func TestHabitual403sOfASubjectTakeNoVoteFromTheTenantBesideIt(t *testing.T) {
+	s := newSite(1)
+	denied := subjects(4, Cause{Fate: Denied, Status: 403})
+	s.play(time.Minute, tenants(4, answer)...)
+	usual := slices.Concat(tenants(4, answer), denied, slices.Repeat(subjects(4, answer), 7))
+	want(t, "after a while", s.play(30*time.Minute, usual...), Census{Voters: 8})
 }
 
 func TestAnAccountAtTheAddressesOfTenantsHidesNoOutage(t *testing.T) {
@@ -214,22 +232,24 @@ func TestAnAccountAtTheAddressesOfTenantsHidesNoOutage(t *testing.T) {
 		flood[i].Subject = "mallory"
 	}
 	atHome := Ending{Subject: "mallory", Address: addressOf(100), Cause: answer}
-	for votes, usual := range [][]Ending{tenants(4, answer), append(tenants(4, answer), atHome)} {
+	for _, usual := range [][]Ending{tenants(4, answer), append(tenants(4, answer), atHome)} {
 		s := newSite(1)
 		s.play(30*time.Minute, usual...)
 		got := s.play(3*time.Minute, append(strangers(4, wrong401), flood...)...)
-		want(t, fmt.Sprint("with ", votes, " votes"), got, Census{4 + votes, 4, wrong401})
+		want(t, fmt.Sprint("after ", len(usual), " customers"), got, Census{5, 4, wrong401})
 	}
 }
 
-func TestATenantTakesNoAddressFromSubjects(t *testing.T) {
-	s := newSite(1)
-	s.step(subjects(4, answer)...)
+func TestATenantTakesNoVoteFromTheSubjectsAtItsAddresses(t *testing.T) {
 	visits := tenants(4, answer)
 	for i := range visits {
 		visits[i].Tenant = "evil"
 	}
-	want(t, "beside it", s.play(5*time.Minute, append(visits, subjects(4, answer)...)...), Census{Voters: 5})
+	for name, first := range map[string][]Ending{"the subjects": subjects(4, answer), "the tenant": visits} {
+		s := newSite(1)
+		s.step(first...)
+		want(t, name+" first", s.play(5*time.Minute, slices.Concat(visits, subjects(4, answer))...), Census{Voters: 5})
+	}
 }
 
 func TestA403WithoutATenantBelongsToAVoterOrElseToTheAddress(t *testing.T) {

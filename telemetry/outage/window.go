@@ -22,6 +22,17 @@ type window struct {
 type activity struct {
 	steps [steps]counts // by the number of the step, modulo steps
 	cause Cause         // of the last unanswered request
+
+	handshakes [steps]uint32 // the rejected ones in steps, since the last answered request
+}
+
+// forgetHandshakes takes the rejected handshakes out of the steps.
+func (a *activity) forgetHandshakes() {
+	for i, n := range a.handshakes {
+		a.steps[i].Unanswered -= n
+		a.steps[i].Commonplace -= n
+	}
+	clear(a.handshakes[:])
 }
 
 func newWindow() window { return window{customers: map[customerID]*activity{}} }
@@ -41,7 +52,7 @@ func (w *window) advance(now time.Time) {
 	}
 	for id, a := range w.customers {
 		for i := range passed {
-			a.steps[(to-i)%steps] = counts{}
+			a.steps[(to-i)%steps], a.handshakes[(to-i)%steps] = counts{}, 0
 		}
 		if a.steps == [steps]counts{} {
 			delete(w.customers, id)
@@ -50,6 +61,8 @@ func (w *window) advance(now time.Time) {
 	w.newest = to
 }
 
+// add counts requests of a customer. An answer shows that the customer can connect, so its earlier handshakes were those
+// of another client at its address, or of a web page.
 func (w *window) add(id customerID, t counts, cause Cause) {
 	a := w.customers[id]
 	if a == nil {
@@ -60,6 +73,12 @@ func (w *window) add(id customerID, t counts, cause Cause) {
 		w.customers[id] = a
 	}
 	a.steps[w.newest%steps].add(t)
+	if cause.Fate == Unconnected {
+		a.handshakes[w.newest%steps] += t.Unanswered
+	}
+	if t.Answered > 0 {
+		a.forgetHandshakes()
+	}
 	if t.Unanswered > 0 {
 		a.cause = cause
 	}
