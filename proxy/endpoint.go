@@ -14,6 +14,7 @@ func (req *request) serveHealthCheck() *reject.Rejection {
 	var ok bool
 	switch req.head.Path {
 	case "*": // OPTIONS * asks about the server as a whole (RFC 9110 §9.3.7); there is nothing to report
+		req.discountHandshake()
 		req.sendHead(http.StatusNoContent, response.FromEndpoint)
 		return responded
 	case "/healthz":
@@ -31,6 +32,7 @@ func (req *request) serveHealthCheck() *reject.Rejection {
 	if found && req.snapshot.routes[req.match.Candidates()[0]].path == req.head.Path {
 		return nil // a route names exactly this path, so the service answers it
 	}
+	req.discountHandshake()
 	req.record.Route = req.head.Path
 	if ok {
 		req.sendText(http.StatusOK, "application/json", statusOK)

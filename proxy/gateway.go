@@ -169,6 +169,8 @@ type listenerHandler struct {
 	address string
 	closing atomic.Bool // responses have Connection: close
 	cut     atomic.Bool // a drain has closed the connections of the requests in flight
+
+	handshakes *handshakes // of the listener; nil in a dry run
 }
 
 // listenerHandler returns the handler of the listener with this address in the configuration.

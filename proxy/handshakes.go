@@ -69,7 +69,7 @@ var handshakeTexts = [httpserver.HandshakeFailures]struct{ warning, trouble stri
 
 // handshakes counts the TLS handshakes at one address, through all reloads.
 type handshakes struct {
-	ended    [httpserver.HandshakeFailures]atomic.Int64 // by the reason of the failure; at 0, the successes
+	ended    [httpserver.HandshakeFailures]atomic.Int64 // by the reason; at 0, the successes without health checks
 	warnings [httpserver.HandshakeFailures]telemetry.Throttle
 
 	lastProxy atomic.Pointer[netip.Addr] // that has sent a PROXY header in vain; set before that is counted
@@ -107,6 +107,16 @@ func (l *Listeners) observeHandshakes(o *listener) func(*httpserver.Handshake) {
 			o.handshakes.warn(l.log, address, &failed)
 			l.gateway.countHandshake(address, h)
 		}
+	}
+}
+
+// discountHandshake takes the handshake of a health check's connection out of the successes. Load balancers seldom
+// verify the certificate, so their checks succeed while every client fails. It does so once for a connection, or a
+// check with keep-alive would cancel the successes of clients.
+func (req *request) discountHandshake() {
+	h := req.handler.handshakes
+	if h != nil && req.tls != nil && req.head.NoteHealthCheck() {
+		h.ended[0].Add(-1)
 	}
 }
 

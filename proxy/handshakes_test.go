@@ -86,6 +86,48 @@ func TestRejectedHandshakesAreAProblemWhileTheyAreManyAndMost(t *testing.T) {
 	}
 }
 
+func TestTheHandshakesOfHealthChecksAreNoSuccesses(t *testing.T) {
+	for name, c := range map[string]struct {
+		path             string
+		keepAlive, http2 bool
+		clients          int // whose handshakes succeed, beside 20 that are rejected
+		want             bool
+	}{
+		"a connection for each check":       {path: "/readyz", want: true},
+		"the same over HTTP/2":              {path: "/healthz", http2: true, want: true},
+		"as many clients succeed":           {path: "/readyz", clients: 20},
+		"checks with keep-alive":            {path: "/readyz", keepAlive: true, clients: 20},
+		"checks with keep-alive and HTTP/2": {path: "/readyz", keepAlive: true, http2: true, clients: 20},
+		"other requests":                    {path: "/api/200"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, f := newSecuredSite(t), newHandshakeFixture()
+			o := newListener(s.live().doc.Listeners[0], nil, nil, f.open[":443"].handshakes)
+			o.conf.TLS = new(conf.TLS)
+			o.tls.Store(s.server)
+			server, socket := s.listeners.newServer(o), must.Get(net.Listen("tcp", "127.0.0.1:0"))
+			server.IsProxy = nil
+			go server.Serve(socket)
+			defer server.Close()
+
+			client := &http.Transport{TLSClientConfig: s.client.Clone(), ForceAttemptHTTP2: c.http2}
+			client.DisableKeepAlives = !c.keepAlive
+			defer client.CloseIdleConnections()
+			for range 30 {
+				r := must.Get(http.NewRequestWithContext(t.Context(), http.MethodGet, "https://"+socket.Addr().String()+c.path, nil))
+				response := must.Get(client.RoundTrip(r))
+				must.Get(io.ReadAll(response.Body))
+				response.Body.Close()
+			}
+			f.end(c.clients, 0)
+			f.end(20, httpserver.ClientAlert)
+			if got := f.HandshakeTrouble(time.Now()); (got != nil) != c.want {
+				t.Errorf("got the problem %v, want one: %v", got, c.want)
+			}
+		})
+	}
+}
+
 func TestEachReasonOfARejectionHasItsOwnWarning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newHandshakeFixture()

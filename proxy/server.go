@@ -17,6 +17,7 @@ import (
 // newServer makes the server of o by the listener's settings.
 func (l *Listeners) newServer(o *listener) *httpserver.Server {
 	o.handler = l.gateway.listenerHandler(o.conf.Address)
+	o.handler.handshakes = o.handshakes
 	s := &httpserver.Server{
 		Handler:        o.handler,
 		Limits:         h1.Limits{HeadBytes: int(o.conf.MaxHeader)},

@@ -119,3 +119,8 @@ func AppendList(b []byte, lines []string) []byte {
 	}
 	return b
 }
+
+// NoteHealthCheck notes that the request is a health check, and reports whether it is the first on its connection.
+func (h *Head) NoteHealthCheck() (isFirst bool) {
+	return h.server != nil && !h.server.Slot().HadHealthCheck.Swap(true)
+}

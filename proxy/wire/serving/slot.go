@@ -7,7 +7,12 @@ import (
 
 // Slot holds what a handler keeps for as long as a client's connection lasts. The zero value is empty. It is safe
 // for concurrent use.
-type Slot struct{ value atomic.Value }
+type Slot struct {
+	value atomic.Value
+
+	// HadHealthCheck is set by the handler that serves the connection's first health check.
+	HadHealthCheck atomic.Bool
+}
 
 // Get returns what the slot holds, or nil.
 func (s *Slot) Get() any { return s.value.Load() }
