@@ -219,6 +219,48 @@ func TestUIGivesNoAllClearWithoutTraffic(t *testing.T) {
 	p.Accessible()
 }
 
+func TestUIGivesNoAllClearWhenOnlyAnonymousRequestsRemain(t *testing.T) {
+	t.Parallel()
+	u, p := openOverview(t)
+	u.Client(t).Get("/works").Want(200)
+	p.Sees("All systems operational") // no tenant has ever called
+
+	now := time.Now().UTC().Truncate(time.Minute)
+	ago := func(minutes int) time.Time { return now.Add(-time.Duration(minutes) * time.Minute) }
+	steps := func(requests int, minutesAgo ...int) (list []object) {
+		for _, minutes := range minutesAgo {
+			list = append(list, object{"time": ago(minutes), "requests": requests, "status": object{}})
+		}
+		return list
+	}
+	busy := steps(600, 12, 11, 10, 9)
+	for name, c := range map[string]struct {
+		tenants [][]object // the busiest first
+		want    string
+		since   time.Time
+	}{
+		"a busy tenant":           {[][]object{busy}, "Traffic has stopped No request from tenants has arrived", ago(9)},
+		"a rare tenant":           {[][]object{steps(2, 50, 31, 5)}, "No requests from tenants", ago(5)},
+		"a small one called last": {append(slices.Repeat([][]object{busy}, 7), steps(1, 6)), "Traffic has stopped", ago(6)},
+	} {
+		tenants := must.JSON(c.tenants)
+		editResponses(p, "/api/v1/live/history", fmt.Sprintf(`(body, url) =>
+			url.searchParams.get("kind") === "tenant" ? {...body, steps: %s[url.searchParams.get("name")]} : body`, tenants))
+		editResponses(p, "/api/v1/live", fmt.Sprintf(`(body, url) => {
+			const span = url.searchParams.get("window"), ms = parseInt(span) * {s: 1e3, m: 6e4, h: 3.6e6}[span.at(-1)];
+			const tenants = %s.flatMap((steps, i) =>
+				Date.now() - Date.parse(steps.at(-1).time) < ms ? [{...body.total, name: String(i)}] : []);
+			return {...body, total: {...body.total, requests: 2}, tenants: tenants.slice(0, url.searchParams.get("top"))};
+		}`, tenants))
+		testkit.Await(t, name+" has a time", func() bool { return len(verdictTimes(p)) == 1 })
+		lines, since := verdictLines(p), verdictTimes(p)[0]
+		if len(lines) != 1 || !strings.HasPrefix(lines[0], c.want) || !since.Equal(c.since) {
+			t.Errorf("%s: got %q since %v, want %q since %v", name, lines, since, c.want, c.since)
+		}
+		p.Gone("All systems operational")
+	}
+}
+
 // verdictTimes returns the times in the lines at the top of the overview.
 func verdictTimes(p *browser.Page) []time.Time {
 	return browser.Eval[[]time.Time](p, `[...document.querySelectorAll(".verdict time")].map(t => t.dateTime)`)

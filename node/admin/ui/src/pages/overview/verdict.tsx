@@ -5,7 +5,7 @@ import { isOutage } from "../alerts/requests";
 import { alertLines, lineOf } from "./alert-lines";
 import { clientLeft, gaveUpState } from "./errors";
 import { isCalm, levels, Lines, type Line } from "./lines";
-import { fetchSilence, isSilent, silenceLine } from "./silence";
+import { fetchSilence, isSilent, lacksTenants, silenceLine } from "./silence";
 
 const shown = 6;
 
@@ -19,7 +19,8 @@ export function Verdict({ now }: { now: Load<Schema<"Live">> }) {
   const nodes = useLoad((signal) => ok(api.GET("/api/v1/cluster/nodes", { signal })), [], { every: 10_000 });
   const routes = useLoad((signal) => ok(api.GET("/api/v1/routes", { signal })), [], { every: 60_000 });
   const silent = now.data !== undefined && isSilent(now.data);
-  const silence = useLoad(async (signal) => (silent ? fetchSilence(signal) : undefined), [silent], { every: 10_000 });
+  const quiet = silent || (now.data !== undefined && lacksTenants(now.data));
+  const silence = useLoad(async (signal) => (quiet ? fetchSilence(silent, signal) : undefined), [quiet, silent], { every: 10_000 });
   const outages = (alerts.data ?? []).filter(isOutage).map((a): Line => ({ ...lineOf(a, href), level: "outage" }));
   if (!alerts.data || !nodes.data || !now.data) {
     const failed = [now, alerts, nodes].find((load) => load.error && !load.data);
@@ -53,8 +54,10 @@ export function Verdict({ now }: { now: Load<Schema<"Live">> }) {
   });
   lines.push(...alertLines(others, routes.data?.items ?? [], href));
   lines.push(...trafficLines(now.data, lines, href));
-  if (silent) lines.push(silenceLine(silence.data, lines.length === 0, href));
+  if (silent || (quiet && silence.data?.ofTenants)) lines.push(silenceLine(silence.data, lines.length === 0, href));
   if (lines.length === 0) {
+    if (quiet && silence.error) return <Failure error={silence.error} retry={silence.reload} />;
+    if (quiet && silence.data === undefined) return <p class="verdict coming"><span /></p>;
     return <p class="verdict good"><Icon name="ok" /> <span>All systems operational. No alerts are firing, and all nodes are up.</span></p>;
   }
   lines.sort((a, b) => levels.indexOf(a.level) - levels.indexOf(b.level));
