@@ -11,7 +11,7 @@ import (
 // intermediate. roots has the roots that clients are assumed to trust; nil stands for those of this process.
 //
 // Clients need no root, because they have their own copy. Nor do they need what leads beyond a root, as a cross-signed
-// copy of it does. A root is known by being self-signed, or by being among roots. A cross-signed copy of an unknown root
+// copy of it does. A root is self-signed, and is in the file or among roots. A cross-signed copy of an unknown root
 // cannot be told from an intermediate, so it counts.
 func firstToExpire(cert *tls.Certificate, roots *x509.CertPool) *x509.Certificate {
 	w := chainWalk{roots: roots, first: map[*x509.Certificate]*x509.Certificate{}}
@@ -55,7 +55,7 @@ func (w *chainWalk) above(x *x509.Certificate) (longest *x509.Certificate) {
 		if !hasIssued(issuer, x) {
 			continue
 		}
-		if bytes.Equal(issuer.RawSubject, issuer.RawIssuer) { // a root, whose own signature may be by SHA-1
+		if isRoot(issuer) {
 			return nil
 		}
 		if first := w.from(issuer); first != nil && (longest == nil || first.NotAfter.After(longest.NotAfter)) {
@@ -65,10 +65,16 @@ func (w *chainWalk) above(x *x509.Certificate) (longest *x509.Certificate) {
 	return longest
 }
 
+// isIssuedByRoot reports whether roots has a self-signed certificate that has issued x. A node's trust store may also
+// have intermediates, which clients lack.
 func (w *chainWalk) isIssuedByRoot(x *x509.Certificate) bool {
-	_, err := x.Verify(x509.VerifyOptions{Roots: w.roots, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
-	return err == nil
+	chains, err := x.Verify(x509.VerifyOptions{Roots: w.roots, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
+	endsInRoot := func(chain []*x509.Certificate) bool { return isRoot(chain[len(chain)-1]) }
+	return err == nil && slices.ContainsFunc(chains, endsInRoot)
 }
+
+// isRoot reports whether x is self-signed. It compares only the names, because a root's own signature may be by SHA-1.
+func isRoot(x *x509.Certificate) bool { return bytes.Equal(x.RawSubject, x.RawIssuer) }
 
 func hasIssued(issuer, x *x509.Certificate) bool {
 	return bytes.Equal(issuer.RawSubject, x.RawIssuer) && x.CheckSignatureFrom(issuer) == nil

@@ -48,6 +48,7 @@ func TestTheExpiryIsThatOfTheChainThatClientsNeed(t *testing.T) {
 	for name, c := range map[string]struct {
 		rest        list
 		unknownRoot bool // to the node; clients trust it
+		alsoTrusted list // by the node
 		want        *x509.Certificate
 	}{
 		"no chain":                          {want: leaf},
@@ -55,6 +56,8 @@ func TestTheExpiryIsThatOfTheChainThatClientsNeed(t *testing.T) {
 		"one that expires soon":             {rest: list{soon}, want: soon},
 		"one that has expired":              {rest: list{expired}, want: expired},
 		"one of a private root":             {rest: list{soon}, unknownRoot: true, want: soon},
+		"one that the node trusts":          {rest: list{soon}, alsoTrusted: list{soon}, want: soon},
+		"a second that the node trusts":     {rest: list{upper.sign(issuing, 900), upperSoon}, alsoTrusted: list{upperSoon}, want: upperSoon},
 		"the second of two":                 {rest: list{upper.sign(issuing, 900), upperSoon}, want: upperSoon},
 		"an old copy beside its renewal":    {rest: list{expired, lasting}, unknownRoot: true, want: leaf},
 		"an old copy beside a short one":    {rest: list{expired, soon}, want: soon},
@@ -74,6 +77,9 @@ func TestTheExpiryIsThatOfTheChainThatClientsNeed(t *testing.T) {
 		roots := x509.NewCertPool()
 		if !c.unknownRoot {
 			roots.AddCert(trusted)
+		}
+		for _, x := range c.alsoTrusted {
+			roots.AddCert(x)
 		}
 		if got := firstToExpire(cert, roots); !got.Equal(c.want) {
 			t.Errorf("%s: got %s until %v, want %s until %v", name, got.Subject, got.NotAfter, c.want.Subject, c.want.NotAfter)
