@@ -11,6 +11,7 @@ import (
 
 	"sluice/cluster"
 	"sluice/internal/resources"
+	"sluice/telemetry"
 	"sluice/telemetry/alert"
 	"sluice/waf/bans"
 )
@@ -52,8 +53,7 @@ func (a *alerts) localSignals(now time.Time, add func(kind string, value float64
 	app.billingSignals(add)
 	add(alert.ConfigRefused, number(app.reloader.Refused()), nil)
 	for _, r := range app.health.Degraded() {
-		wouldLetStrangersPage := r.Name == handshakesComponent && pagesWhenDegraded(a.Rules())
-		if !hasOwnAlert[r.Name] && !wouldLetStrangersPage {
+		if signalsDegraded(r, a.Rules(), now) {
 			add(alert.Degraded, 1, map[string]string{"what": r.Name})
 		}
 	}
@@ -106,6 +106,16 @@ func unambiguous(t bans.Target) string {
 var hasOwnAlert = map[string]bool{
 	"configuration": true, "logs": true, "nodes": true, "certificates": true, "memory": true, "store": true,
 	"redis": true, "limits": true, "limits shares": true,
+}
+
+// signalsDegraded reports whether the rules of the kind degraded get to see a problem.
+func signalsDegraded(problem telemetry.Reason, rules []alert.Rule, now time.Time) bool {
+	if problem.Name != handshakesComponent {
+		return !hasOwnAlert[problem.Name]
+	}
+	// The problem outlasts a burst of rejections by up to its window of a minute. Without its first minute, the signal
+	// lasts no longer than the burst. Strangers can cause it, so it must not page.
+	return now.Sub(problem.Since) >= time.Minute && !pagesWhenDegraded(rules)
 }
 
 // pagesWhenDegraded reports whether an operator has made a rule of the kind degraded page.

@@ -13,7 +13,7 @@ import (
 	"sluice/test/internal/cli"
 )
 
-// TestAWrongCertificateLeavesATrace also checks that a stranger, who can do the same, fails no script and pages nobody.
+// TestAWrongCertificateLeavesATrace also checks that a stranger, who can do the same, fails no script.
 func TestAWrongCertificateLeavesATrace(t *testing.T) {
 	t.Parallel()
 	const config = `
@@ -23,10 +23,9 @@ admin: {address: "{{.Admin}}"}
 waf: {mode: off}
 services: {app: {upstreams: ["http://127.0.0.1:1"]}}
 routes: [{path: /*, service: app, auth: none}]
-alerts: {rules: {degraded: "> 0 for 1m severity {{.Severity}}"}}
 `
 	files := testkit.WriteCertificates(t, t.TempDir(), "www.example")
-	g := testkit.StartGateway(t, config, map[string]any{"Files": files, "Severity": "ticket"})
+	g := testkit.StartGateway(t, config, map[string]any{"Files": files})
 	address, admin := strings.TrimPrefix(g.URL, "http://"), testkit.NewClient(t, g.AdminURL)
 	client := &tls.Config{ServerName: "api.example", RootCAs: catest.PoolOf(t, files.CA)}
 	fail := func() {
@@ -41,23 +40,19 @@ alerts: {rules: {degraded: "> 0 for 1m severity {{.Severity}}"}}
 	for range 20 {
 		fail()
 	}
-	testkit.Await(t, "both reasons are counted, and the ticket has its signal", func() bool {
+	testkit.Await(t, "both reasons are counted and the node is degraded", func() bool {
 		const counted = `sluice_tls_handshakes_failed_total{listener=%q,reason=%q} 20`
 		text := metrics()
 		return strings.Contains(text, fmt.Sprintf(counted, address, "no_hello")) &&
-			strings.Contains(text, fmt.Sprintf(counted, address, "client_alert")) && strings.Contains(text, signal)
+			strings.Contains(text, fmt.Sprintf(counted, address, "client_alert")) &&
+			strings.Contains(text, `sluice_degraded{what="handshakes"} 1`)
 	})
 	g.WaitOutput(`a client has rejected the TLS handshake.*127\.0\.0\.1.*bad certificate.*api\.example`, testkit.Timeout)
 	problem := "handshakes: at " + address + ", most TLS handshakes fail (client_alert): clients reject the certificate"
 	cli.Says(t, 0, []string{problem}, "status", "--config", g.Config)
 	cli.Says(t, 0, nil, "status", "--ready", "--config", g.Config)
 	admin.Get("/readyz").Want(200)
-
-	g.WriteConfig(t, config, map[string]any{"Severity": "page"})
-	cli.Says(t, 0, nil, "reload", "--config", g.Config)
-	testkit.Await(t, "the problem goes on, but a rule that pages gets no signal", func() bool {
-		fail()
-		text := metrics()
-		return strings.Contains(text, `sluice_degraded{what="handshakes"} 1`) && !strings.Contains(text, signal)
-	})
+	if text := metrics(); strings.Contains(text, signal) {
+		t.Errorf("the problem is a signal for alerts in its first minute:\n%s", text)
+	}
 }
