@@ -22,16 +22,13 @@ func adminPrefixes(operations []operation, guess reading) (closed, secured []str
 			closed = append(closed, found[1]+"/*")
 		}
 	}
-	var usual []string
 	for _, base := range usualBases(operations) {
-		usual = append(usual, adminPrefix.FindStringSubmatch(base + "/admin")[1]+"/*")
-	}
-	closed, secured = guess.withOther(closed), guess.withOther(secured)
-	for _, prefix := range guess.withOther(usual) {
-		if !slices.Contains(secured, prefix) {
-			closed = append(closed, prefix)
+		usual := adminPrefix.FindStringSubmatch(base + "/admin")[1] + "/*"
+		if !slices.Contains(secured, usual) {
+			closed = append(closed, usual)
 		}
 	}
+	closed, secured = guess.withOther(closed), guess.withOther(secured)
 	isClosed := func(prefix string) bool {
 		return slices.ContainsFunc(closed, func(wide string) bool { return covers(wide, prefix) })
 	}

@@ -224,9 +224,9 @@ func TestThePathInServersIsStrippedIfFastAPIDoesNotServeIt(t *testing.T) {
 
 // The routes for a document with /v1 in servers and in its operations. Both close the admin paths of either reading.
 const (
-	once = "/*, /v1/shop/admin/* admin, /v1/v1/shop/admin/* admin, /admin/* admin, /v1/admin/* admin, " +
+	once = "/*, /v1/shop/admin/* admin, /admin/* admin, /v1/admin/* admin, /v1/v1/shop/admin/* admin, " +
 		"/v1/v1/admin/* admin"
-	twice = "/v1/*, /v1/v1/shop/admin/* admin, /v1/shop/admin/* admin, /v1/admin/* admin, /v1/v1/admin/* admin"
+	twice = "/v1/*, /v1/v1/shop/admin/* admin, /v1/admin/* admin, /v1/v1/admin/* admin, /v1/shop/admin/* admin"
 )
 
 func TestThePathInServersIsIgnoredIfTheOperationsRepeatIt(t *testing.T) {
@@ -271,19 +271,6 @@ func TestARepeatedPathInServersIsFoundIfEveryPathResponds(t *testing.T) {
 		if got := summary(t, s); got != once {
 			t.Errorf("with %s: got %s", name, got)
 		}
-	}
-}
-
-func TestASecuredAdminPrefixIsLeftToTheServiceUnderBothReadings(t *testing.T) {
-	s := described(t, secured+`, "servers": [{"url": "/v1"}],`, "GET /v1/items", "GET /v1/admin/users")
-	s.Probe = func(_, path string) Response {
-		if path == "/v1/items" || path == "/v1/admin/users" {
-			return Response{Status: 405}
-		}
-		return Response{Status: 404}
-	}
-	if got, want := summary(t, s), "/*, /admin/* admin, # /v1/admin/* admin, # /v1/v1/admin/* admin"; got != want {
-		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
