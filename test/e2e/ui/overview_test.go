@@ -239,9 +239,10 @@ func TestUIGivesNoAllClearWhenOnlyAnonymousRequestsRemain(t *testing.T) {
 		want    string
 		since   time.Time
 	}{
-		"a busy tenant":           {[][]object{busy}, "Traffic has stopped No request from tenants has arrived", ago(9)},
+		"a busy tenant":           {[][]object{busy}, "Traffic from tenants has stopped No request from tenants", ago(9)},
+		"one batch":               {[][]object{steps(600, 7)}, "No requests from tenants", ago(7)},
 		"a rare tenant":           {[][]object{steps(2, 50, 31, 5)}, "No requests from tenants", ago(5)},
-		"a small one called last": {append(slices.Repeat([][]object{busy}, 7), steps(1, 6)), "Traffic has stopped", ago(6)},
+		"a small one called last": {append(slices.Repeat([][]object{busy}, 7), steps(1, 6)), "Traffic from tenants has stopped", ago(6)},
 	} {
 		tenants := must.JSON(c.tenants)
 		editResponses(p, "/api/v1/live/history", fmt.Sprintf(`(body, url) =>

@@ -35,7 +35,7 @@ export function lacksTenants({ tenants, missing }: Schema<"Live">): boolean {
 export async function fetchSilence(silent: boolean, signal: AbortSignal): Promise<Silence | null> {
   const ofAll = silent ? await findSilence((window) => fetchHistory({ window }, signal)) : null;
   if (ofAll?.isUnusual) return ofAll;
-  const ofTenants = await findSilence((window) => fetchTenantsHistory(window, signal));
+  const ofTenants = await findSilence((window) => fetchTenantsHistory(window, signal), longerThanABatch);
   if (ofTenants && (ofTenants.isUnusual || !ofAll)) return { ...ofTenants, ofTenants: true };
   if (ofAll || !silent) return ofAll;
   const day = await fetchLive("24h", signal);
@@ -47,13 +47,19 @@ interface History {
   steps: { time: string; requests: number }[];
 }
 
-/** Finds the last request in the finest history that has one. */
-async function findSilence(load: (window: string) => Promise<History>): Promise<Silence | null> {
+/** For how many seconds tenants must have called, so that their silence is not just the end of one batch. */
+const longerThanABatch = 120;
+
+/** Finds the last request in the finest history that has one. No silence is unusual after requests of fewer seconds than least. */
+async function findSilence(load: (window: string) => Promise<History>, least = 0): Promise<Silence | null> {
   for (const window of ["1h", "24h"]) {
     const history = await load(window);
     const steps = history.steps.filter((s) => s.requests > 0);
+    const [first] = steps;
     const last = steps.at(-1);
-    if (last) return { since: last.time, isUnusual: isUnusual(steps, history.step_seconds), isRough: history.step_seconds > 60 };
+    if (!first || !last) continue;
+    const hasLasted = Date.parse(last.time) - Date.parse(first.time) >= least * 1000;
+    return { since: last.time, isUnusual: hasLasted && isUnusual(steps, history.step_seconds), isRough: history.step_seconds > 60 };
   }
   return null;
 }
@@ -103,14 +109,15 @@ export function silenceLine(silence: Silence | null | undefined, alone: boolean,
   const line = { key: "silence", href: href("/requests") };
   const since = silence && <>{silence.isRough && "about "}<Time at={silence.since} as="minute" /></>;
   const from = silence?.ofTenants ? " from tenants" : "";
+  const none = silence?.ofTenants ? "none with a tenant's valid credential" : "none";
   if (silence?.isUnusual) {
     return {
-      ...line, level: "ticket", title: "Traffic has stopped",
+      ...line, level: "ticket", title: `Traffic${from} has stopped`,
       detail: <>No request{from} has arrived since {since}.{alone && " Check DNS, the load balancer and the certificate from outside."}</>,
     };
   }
   return {
     ...line, level: "info", title: `No requests${from}`,
-    detail: <>The nodes have seen none {since ? <>since {since}</> : "in the last minute"}.{alone && " No alerts are firing, and all nodes are up."}</>,
+    detail: <>The nodes have seen {none} {since ? <>since {since}</> : "in the last minute"}.{alone && " No alerts are firing, and all nodes are up."}</>,
   };
 }
