@@ -8,6 +8,13 @@ import (
 // beyondChance is how many times its threshold an error rate must exceed to be more than a peak of the usual errors.
 const beyondChance = 3
 
+// mayBeChance reports whether a sample beyond the threshold may be a peak of the usual errors. Only a rule with the
+// option widespread needs a margin, because other rules may have a threshold of which no multiple can be reached.
+func (r *Rule) mayBeChance(s *Sample) bool {
+	isNearThreshold := r.Widespread && !r.Fire.Matches(s.Value/beyondChance)
+	return r.Kind == ErrorRate && (s.failures < leastFailures || isNearThreshold)
+}
+
 // holdBack sets the causes of the next alerts. An alert whose cause has gone stays held back until it meets its
 // condition. After a repair, it may be recovering, or a few usual errors may keep it above its clear threshold, and
 // receivers would take it for a new fault. Failures that may be chance must also last for the rule's time.

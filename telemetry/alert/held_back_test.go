@@ -33,20 +33,24 @@ func TestAFaultThatOutlivesItsCauseIsSent(t *testing.T) {
 }
 
 func TestBurstsOfFailuresAfterTheCauseAreSent(t *testing.T) {
-	all := &flow{"acme", "api", "", 120, time.Millisecond, 1}
-	p := newPlatform(t, 1, all)
-	p.signals = []Signal{{UpstreamDown, map[string]string{"service": "app"}, 1}}
-	p.expect(t, 200*time.Second, "firing upstream_down service=app")
-	p.signals = nil
-	var sent []string
-	for range 2 {
-		all.failing = 1
-		sent = append(sent, p.pass(t, 40*time.Second)...)
-		all.failing = 0
-		sent = append(sent, p.pass(t, 80*time.Second)...)
-	}
-	if !slices.Equal(sent, []string{"resolved upstream_down service=app", "firing error_rate route=api"}) {
-		t.Errorf("sent %q", sent)
+	written := map[string]string{ErrorRate: "by route > 50% for 2m until < 25% for 2m", tenantErrors: "off"}
+	for _, rules := range []map[string]string{nil, written} {
+		all := &flow{"acme", "api", "", 120, time.Millisecond, 1}
+		p := newPlatform(t, 1, all)
+		p.useRules(t, rules)
+		p.signals = []Signal{{UpstreamDown, map[string]string{"service": "app"}, 1}}
+		p.expect(t, 200*time.Second, "firing upstream_down service=app")
+		p.signals = nil
+		var sent []string
+		for range 2 {
+			all.failing = 1
+			sent = append(sent, p.pass(t, 40*time.Second)...)
+			all.failing = 0
+			sent = append(sent, p.pass(t, 80*time.Second)...)
+		}
+		if !slices.Equal(sent, []string{"resolved upstream_down service=app", "firing error_rate route=api"}) {
+			t.Errorf("with the rules %v: sent %q", rules, sent)
+		}
 	}
 }
 

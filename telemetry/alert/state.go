@@ -87,7 +87,7 @@ func (r *Rule) next(was *Alert, labels map[string]string, s *Sample, now time.Ti
 	next.Share = r.Share
 	beyond := s != nil && r.Fire.Matches(s.Value) && !s.Customers.areTooFew() && !s.isNarrow
 	next.isBeyond = beyond
-	next.mayBeChance = beyond && r.Kind == ErrorRate && (s.failures < leastFailures || !r.Fire.Matches(s.Value/beyondChance))
+	next.mayBeChance = beyond && r.mayBeChance(s)
 	clear, clearFor := s == nil || s.isNarrow || r.Clear.Matches(s.Value), r.Clear.For
 	if !clear && s.Customers.areTooFew() && !r.Fire.Matches(s.Value) {
 		clear, clearFor = true, max(clearFor, leftoverTime)
