@@ -92,7 +92,7 @@ type tally struct{ Answered, Unanswered uint32 }
 // counts is a tally with what votes need besides. Reports send it in this layout.
 type counts struct {
 	tally
-	Commonplace uint32 // those of the unanswered requests for which [Cause.isCommonplace] holds, and handshakes
+	Commonplace uint32 // those of the unanswered requests that well-served customers have too: see [Cause.isCommonplace]
 }
 
 func (c *counts) add(other counts) {

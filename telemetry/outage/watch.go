@@ -64,6 +64,9 @@ func (w *Watch) collectLocked(now time.Time) {
 			if !w.votes[id].HasVote {
 				id = cmp.Or(w.addresses.ofOnlyCustomer(from.network, now).Customer, id)
 			}
+			if id != from.customer { // a well-served customer may have a user without a tenant
+				t.Commonplace = t.Unanswered
+			}
 			w.addLocked(id, t, b.causes[from])
 		}
 		b.clear()

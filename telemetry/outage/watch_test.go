@@ -223,7 +223,10 @@ func TestHabitual403sOfASubjectTakeNoVoteFromTheTenantBesideIt(t *testing.T) {
 	denied := subjects(4, Cause{Fate: Denied, Status: 403})
 	s.play(time.Minute, tenants(4, answer)...)
 	usual := slices.Concat(tenants(4, answer), denied, slices.Repeat(subjects(4, answer), 7))
-	want(t, "after a while", s.play(30*time.Minute, usual...), Census{Voters: 8})
+	want(t, "of the service", s.play(30*time.Minute, usual...), Census{Voters: 8})
+
+	usual = append(slices.Repeat(tenants(4, answer), 3), subjects(4, wrong403)...)
+	want(t, "of the gateway", newSite(1).play(30*time.Minute, usual...), Census{Voters: 4})
 }
 
 func TestAnAccountAtTheAddressesOfTenantsHidesNoOutage(t *testing.T) {
