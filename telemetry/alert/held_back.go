@@ -8,10 +8,10 @@ import (
 // beyondChance is how many times its threshold an error rate must exceed to be more than a peak of the usual errors.
 const beyondChance = 3
 
-// mayBeChance reports whether a sample beyond the threshold may be a peak of the usual errors. Only a rule with the
-// option widespread needs a margin, because other rules may have a threshold of which no multiple can be reached.
+// mayBeChance reports whether a sample beyond the threshold may be a peak of the usual errors. A threshold gets a
+// margin only if an error rate can exceed that margin.
 func (r *Rule) mayBeChance(s *Sample) bool {
-	isNearThreshold := r.Widespread && !r.Fire.Matches(s.Value/beyondChance)
+	isNearThreshold := !r.Fire.Matches(s.Value/beyondChance) && r.Fire.Matches(1.0/beyondChance)
 	return r.Kind == ErrorRate && (s.failures < leastFailures || isNearThreshold)
 }
 

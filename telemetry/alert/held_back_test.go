@@ -33,7 +33,7 @@ func TestAFaultThatOutlivesItsCauseIsSent(t *testing.T) {
 }
 
 func TestBurstsOfFailuresAfterTheCauseAreSent(t *testing.T) {
-	written := map[string]string{ErrorRate: "by route > 50% for 2m until < 25% for 2m", tenantErrors: "off"}
+	written := map[string]string{ErrorRate: "by route > 50% for 2m until < 25% for 2m widespread", tenantErrors: "off"}
 	for _, rules := range []map[string]string{nil, written} {
 		all := &flow{"acme", "api", "", 120, time.Millisecond, 1}
 		p := newPlatform(t, 1, all)
