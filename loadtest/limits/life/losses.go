@@ -31,8 +31,8 @@ const (
 		"nodes were ready for only a second."
 	leaverIsOnNoDisk = "The counts of a node that left in the last second may be on no other disk yet, and its lease " +
 		"may count as held."
-	twoFailures = "Counts survive the failure of any one node, or of Redis. If more fail within one window, some may " +
-		"be forgotten."
+	twoFailures = "Counts survive the failure of any one node, or of Redis. After several failures within one window, " +
+		"some counts may be lost."
 	separateCounts = "Each limit, credit and overage is a separate count, with the " +
 		"[bounds](cluster-limits.md#when-nodes-or-the-network-fail) of any limit."
 )
