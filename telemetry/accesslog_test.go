@@ -93,7 +93,9 @@ func TestFlushWritesAllLinesAtOnce(t *testing.T) {
 		a := newAccessLog(StreamOptions{}, out)
 		run(t, a)
 		began, want := time.Now(), 0
-		for _, lines := range []int{0, 1, 2000} {
+		// With twice as many batches, a slow output would count as behind, and the flush would not wait for it.
+		manyBatches := a.maxBacklog / 32 * batchSize / len(a.Line(fullRecord()))
+		for _, lines := range []int{0, 1, manyBatches} {
 			for range lines {
 				a.Write(fullRecord())
 			}
