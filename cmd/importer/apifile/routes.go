@@ -167,7 +167,7 @@ func (r *routes) guardAdminPrefixes(narrow route) {
 func (r *routes) guardSecuredOperations(index int) {
 	open := r.operations[index]
 	for i, o := range r.operations {
-		served := o.Method == open.Method || o.Method == http.MethodHead && open.Method == http.MethodGet
+		served := o.Method == open.Method || (o.Method == http.MethodHead && open.Method == http.MethodGet)
 		if !o.Secured || !served || !overlap(o.pattern, open.pattern) {
 			continue
 		}
