@@ -35,6 +35,15 @@ func (n *Node) Overadmission() float64 { return slices.Max(n.tables.overadmissio
 // LostQuotas reports whether this node owns quotas whose free tokens are written off, because uses may be unknown.
 func (n *Node) LostQuotas() bool { return n.tables.lost != [2]int{} }
 
+// Voters returns the voters of the present term, by the halves of their names that stay the same over restarts. It
+// returns nil while the node does not know them.
+func (n *Node) Voters() []uint32 {
+	if !n.knowsTerm() {
+		return nil
+	}
+	return slices.Clone(n.term.Voters)
+}
+
 // Allocations says how many of a key's tokens each node holds, for operators.
 type Allocations struct {
 	Authority string `json:"authority"` // local, redis, home, none

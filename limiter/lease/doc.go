@@ -28,7 +28,8 @@
 // Who has the authority in this term. Only the view's methods and the Node change the view:
 //
 //	view         the term that this node follows, and its majority (voters.go); pings, which in a large cluster
-//	             one node collects in a roll call (roll_call.go); round-trip times to the others (distance.go)
+//	             one node collects in a roll call (roll_call.go); round-trip times to the others (distance.go);
+//	             changes of voters within a term of Redis (revision.go)
 //	membership   the other members, and relays to those that cannot be reached directly (relay.go)
 //	proposer     proposes the next term
 //

@@ -54,6 +54,8 @@ type peer struct {
 	knowsStatus    bool
 	knowsFolds     bool
 	knowsInquiries bool
+	knowsRevisions bool
+	revision       uint64 // of its voters in the term termID: see revision.go
 	presenting     bool   // see Status.Presenting
 	redis          uint64 // see view.redisIdentity
 	completed      uint64 // the term in which it has seen all nodes send all that they know

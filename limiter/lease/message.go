@@ -47,7 +47,8 @@ type Message struct {
 	KnowsStatus  bool             // the sender knows Status and core.Reply.WrittenOff
 	Status       Status           // zero unless both nodes know it
 
-	All bool // of MsgRecall: half of the tokens are not enough
+	All            bool // of MsgRecall: half of the tokens are not enough
+	KnowsRevisions bool // of MsgTerm: the sender knows Term.Revision, even if it has left it out
 
 	Term     *Term         // of MsgTerm
 	Relay    *Relay        // of MsgRelay
@@ -63,7 +64,9 @@ type Status struct {
 	Presenting     bool   // the sender is presenting its own rows, and gets on with it
 	KnowsFolds     bool   // the sender also merges MsgRows while Redis is the authority
 	KnowsInquiries bool   // the sender knows MsgInquiry
+	KnowsRevisions bool   // the sender knows Status.Revision and Term.Revision
 	Redis          uint64 // see view.redisIdentity
+	Revision       uint64 // see view.revision; 0 unless both nodes know it
 }
 
 // Relay is a message between two members that do not reach each other.
@@ -135,6 +138,7 @@ const (
 type Term struct {
 	ID             uint64
 	By             Authority
+	Revision       uint64   // of the voters, while Redis is the authority: see revision.go; 0: it is not known
 	Voters         []uint32 // nodes, see nodeOf; a majority of them must follow the term
 	PreviousVoters []uint32 // those of the term before; a majority of them must follow, too
 	Owners         []Member // members among which the keys are distributed, when owners keep the allocation tables

@@ -1,7 +1,6 @@
 package lease
 
 import (
-	"slices"
 	"time"
 
 	"sluice/limiter/core"
@@ -154,6 +153,8 @@ func (n *Node) receive(now Instant, from, via Member, m *Message) {
 		n.receiveRollCall(now, p, m, n.takeover.progress())
 	case kind == MsgTake && m.TermID < n.termID && byOwners:
 		n.sendTerm(from)
+	case kind == MsgTerm && m.Term != nil && m.Term.By == ByRedis && m.Term.ID == n.termID && n.knowsTerm():
+		n.receiveVoters(m)
 	case kind == MsgTerm && m.Term != nil:
 		n.receiveTerm(now, *m.Term)
 	case kind == MsgRelay && m.Relay.To == n.o.Self:
@@ -185,6 +186,9 @@ func (m *membership) post(e Envelope) {
 // postVia puts a message into the outbox, for the way through via, or the direct way when via is 0.
 func (m *membership) postVia(via Member, e Envelope) {
 	if via != 0 {
+		if !m.readsRevisions(via) { // a relay reads what it passes on
+			e.Message = e.withoutRevision()
+		}
 		relay := &Relay{From: m.o.Self, To: e.To, Message: e.Message}
 		e.Message = Message{Kind: MsgRelay, Relay: relay}
 		e.To = via
@@ -201,23 +205,21 @@ func (m *membership) Outbox() (out []Envelope) {
 // receiveTerm follows a term unless the node knows a newer one.
 func (n *Node) receiveTerm(now Instant, t Term) {
 	newer := t.ID > n.termID
-	same := t.ID == n.termID
-	switch {
-	case newer, same && !n.knowsTerm():
-		if n.term.Witnessed && n.takeover.witnessedTermID != n.termID {
-			n.transfer.presentedTo = Term{} // its witnesses may lack something
-		}
-		n.adopt(t)
-		n.takeover.quorateNS = 0 // a majority must say again that it follows
-		if newer {
-			n.transfer.begin(now, t.ID)
-		} else {
-			n.transfer.restart() // the owners may be others than before
-		}
-		n.announceTerm()
-	case same && t.By == ByRedis && !slices.Equal(t.Voters, n.term.Voters):
-		n.changeVoters(t)
+	awaited := t.ID == n.termID && !n.knowsTerm()
+	if !newer && !awaited {
+		return
 	}
+	if n.term.Witnessed && n.takeover.witnessedTermID != n.termID {
+		n.transfer.presentedTo = Term{} // its witnesses may lack something
+	}
+	n.adopt(t)
+	n.takeover.quorateNS = 0 // a majority must say again that it follows
+	if newer {
+		n.transfer.begin(now, t.ID)
+	} else {
+		n.transfer.restart() // the owners may be others than before
+	}
+	n.announceTerm()
 }
 
 // TickEvery is how often Tick must be called. Each call wakes an idle process, which costs more than its work.

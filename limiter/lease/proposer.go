@@ -44,9 +44,10 @@ func (s *streak) observe(now Instant, holds bool) time.Duration {
 
 // propose returns a term with a new ID, if this node leads and one is needed.
 func (p *proposer) propose(now Instant) (_ Term, ok bool) {
-	if !p.view.mayVote {
+	if !p.view.mayVote || p.view.missesVoters(now) {
 		return Term{}, false
 	}
+	p.view.numberVoters(now)
 	left := func(m Member) bool {
 		return slices.Contains(p.view.left, nodeOf(m)) && !slices.Contains(p.view.members, m)
 	}
@@ -82,6 +83,9 @@ func (p *proposer) propose(now Instant) (_ Term, ok bool) {
 		return Term{}, false // Redis has yet to name a term
 	}
 	p.proposedNS = now.MonoNS
+	if next.By == ByRedis {
+		next.Revision = p.view.nextRevision()
+	}
 	if next.By == ByRedis && (first || p.view.term.By == ByRedis) && !behind {
 		// Redis keeps the allocation tables and its term. Only the voters change.
 		next.ID = p.view.termID
@@ -94,13 +98,14 @@ func (p *proposer) propose(now Instant) (_ Term, ok bool) {
 }
 
 // termIDAfter returns an ID above this one and that of Redis, which no other node would choose.
-func (v *view) termIDAfter(termID uint64) uint64 {
-	return (max(termID, v.redis.termID)>>16+1)<<16 | uint64(nodeOf(v.o.Self))&0xffff
-}
+func (v *view) termIDAfter(termID uint64) uint64 { return v.numberAfter(max(termID, v.redis.termID)) }
+
+// numberAfter returns a number above n whose low bits are those of this node's name.
+func (v *view) numberAfter(n uint64) uint64 { return (n>>16+1)<<16 | uint64(nodeOf(v.o.Self))&0xffff }
 
 // leads reports whether a majority is in touch, and this node is the first of them.
 func (p *proposer) leads(now Instant, voters []uint32) bool {
-	if now.since(p.view.majorityNS(now, voters, func(other *peer) int64 { return other.anyNS })) > QuorumFor {
+	if !p.view.majorityInTouch(now, voters) {
 		return false
 	}
 	// A node that gives up its vote leads as long as the term names it, because earlier versions expect that.

@@ -27,8 +27,8 @@ import (
 //	a term alone: a message, see wire.go
 //	head:  version (1)  'h'  self (8)  length, term as a message  transferred (1)
 //	       completeTermID  Redis's greatest term  quorateNS  termNS  startNS  contactNS
-//	       members: count, and of each: name (8)  joinedNS  and of others than self
-//	         incarnation (8)  term  echoNS  anyNS  heardNS  transferred  flags (1)
+//	       members: count, and of each: name (8), and of self the term's revision, and of others
+//	         joinedNS  incarnation (8)  term  echoNS  anyNS  heardNS  transferred  flags (1)
 //	       heard, partitionedNS: count, and of each: incarnation (8)  moment
 //	       uncopiedNS
 //	allocation tables: version (1)  'b'  and of each key until the end:
@@ -60,12 +60,12 @@ func (n *Node) ExportState(now Instant, leave func(part []byte)) {
 	if !n.mayVote || n.termID == 0 || !n.knowsTerm() {
 		return
 	}
-	term := (&Message{Kind: MsgTerm, Term: &n.term}).Append(nil)
+	term := Message{Kind: MsgTerm, Term: &n.term}.withoutRevision() // the successor may be an earlier version
 	transferred := n.transfer.done()
 	for _, l := range n.leases.list {
 		transferred = n.exportLease(now, l) && transferred
 	}
-	leave(n.appendHead(nil, term, transferred))
+	leave(n.appendHead(nil, term.Append(nil), transferred))
 	var b []byte
 	for i, k := range n.tables.list {
 		if b == nil {
@@ -160,7 +160,7 @@ func (n *Node) appendHead(b, term []byte, transferred bool) []byte {
 		b = le.AppendUint64(b, uint64(m))
 		p := n.peer(m)
 		if p == nil {
-			b = binary.AppendVarint(b, 0)
+			b = binary.AppendVarint(b, int64(n.term.Revision)) // versions up to 0.10.0 write 0, and skip it
 			continue
 		}
 		b = binary.AppendVarint(b, p.joinedNS)
@@ -276,11 +276,11 @@ func (n *Node) readHead(r *wireReader) {
 	for range r.count(maxNames, 9) {
 		m := Member(r.Uint64())
 		n.members = append(n.members, m)
-		joinedNS := r.Varint()
 		if m == self {
+			n.term.Revision = r.above(0, 1<<62)
 			continue
 		}
-		p := &peer{name: m, joinedNS: joinedNS, incarnation: core.Incarnation(r.Uint64()), termID: r.uvarint(1 << 62)}
+		p := &peer{name: m, joinedNS: r.Varint(), incarnation: core.Incarnation(r.Uint64()), termID: r.uvarint(1 << 62)}
 		for _, at := range []*int64{&p.echoNS, &p.anyNS, &p.heardNS} {
 			*at = r.Varint()
 		}

@@ -95,7 +95,10 @@ func (v *view) termAge(now Instant) time.Duration { return now.since(v.termNS) }
 
 func (v *view) sendTerm(to Member) {
 	t := v.term
-	v.send(to, Message{Kind: MsgTerm, Term: &t})
+	if !v.readsRevisions(to) {
+		t.Revision = 0
+	}
+	v.send(to, Message{Kind: MsgTerm, Term: &t, KnowsRevisions: true})
 }
 
 func (v *view) announceTerm() {
@@ -147,8 +150,11 @@ func (v *view) pingTo(p *peer, kind MessageKind, sentNS int64, own progress) Mes
 	if p.knowsStatus {
 		m.Status = Status{
 			Leaving: v.departing, Complete: own.complete, Presenting: own.presenting, KnowsFolds: true,
-			KnowsInquiries: true, Redis: v.redisIdentity(),
+			KnowsInquiries: true, KnowsRevisions: true, Redis: v.redisIdentity(),
 		}
+	}
+	if p.knowsRevisions {
+		m.Status.Revision = v.revision()
 	}
 	return m
 }
@@ -168,6 +174,7 @@ func (v *view) receivePing(now Instant, p *peer, via Member, m *Message, own pro
 	p.knowsStatus = m.KnowsStatus
 	p.presenting = m.Status.Presenting
 	p.knowsFolds, p.knowsInquiries = m.Status.KnowsFolds, m.Status.KnowsInquiries
+	p.knowsRevisions, p.revision = m.Status.KnowsRevisions, m.Status.Revision
 	p.leaving = p.leaving || m.Status.Leaving
 	v.noteRedisOf(p, m.Status.Redis)
 	if m.Kind == MsgPing {
@@ -178,7 +185,8 @@ func (v *view) receivePing(now Instant, p *peer, via Member, m *Message, own pro
 		raise(&p.directNS, m.SentNS, via == 0)
 		raise(&p.viaNS, m.SentNS, via != 0 && via == p.via)
 	}
-	if m.TermID < v.termID && v.knowsTerm() {
+	lacksVoters := m.TermID == v.termID && p.knowsRevisions && p.revision < v.revision()
+	if lacksVoters || (m.TermID < v.termID && v.knowsTerm()) {
 		v.sendTerm(p.name)
 	}
 }

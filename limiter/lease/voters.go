@@ -117,6 +117,11 @@ func (v *view) majorityNS(now Instant, voters []uint32, at func(*peer) int64) in
 	return seen[(len(seen)-1)/2]
 }
 
+// majorityInTouch reports whether a majority of the electorate has answered a recent ping, in any term.
+func (v *view) majorityInTouch(now Instant, voters []uint32) bool {
+	return now.since(v.majorityNS(now, voters, func(p *peer) int64 { return p.anyNS })) <= QuorumFor
+}
+
 // followedNS is when a majority last followed our term.
 func (v *view) followedNS(now Instant) int64 {
 	if !v.mayVote && !v.o.Available {

@@ -13,8 +13,8 @@ import (
 // The format of a message, integers as varints unless a size is given:
 //
 //	version (1)  kind (1)  flags (1)  term ID
-//	pings and pongs: sentNS  incarnation (8)  [status: flags (1)  identity of Redis (8)]
-//	term:            ID  by (1)  voters  previous voters  owners  complete owners
+//	pings and pongs: sentNS  incarnation (8)  [status: flags (1)  identity of Redis (8)  [revision]]
+//	term:            ID  by (1)  voters  previous voters  owners  complete owners  [revision]
 //	relay:           from (8)  to (8)  a message of another kind
 //	tallies:         count, and of each: tag (6)  unreported and whether from the authority  [reported  age  reset]
 //	roll calls:      roster (8)  sentNS  sentNS − heardNS  echoNS
@@ -38,7 +38,8 @@ import (
 // nodes whose pings have flagExtended. core.Take.Most is written as the age of a last entry with no uses, which
 // changes nothing for a reader that does not know it, and core.Take.Spent as another one before it. Tallies, roll
 // calls, and replies with held go only to nodes whose pings have flagTallies; a status and what is written off, only to
-// those whose pings have flagStatus; inquiries, only to those whose status has statusInquiries.
+// those whose pings have flagStatus; inquiries, only to those whose status has statusInquiries; a revision, only to and
+// through those whose status has statusKnowsRevisions.
 const wireVersion = 1
 
 const (
@@ -51,8 +52,10 @@ const (
 	flagCompleteWitnessed
 	flagTallies
 
-	flagStatus = flagCompleteWitnessed // of pings and pongs
-	flagAll    = flagTransferred       // of recalls
+	flagStatus         = flagCompleteWitnessed // of pings and pongs
+	flagAll            = flagTransferred       // of recalls
+	flagKnowsRevisions = flagTallies           // of terms
+	flagHasRevision    = flagExtended          // of terms
 )
 
 // Flags of a status.
@@ -62,6 +65,8 @@ const (
 	statusPresenting
 	statusFolds
 	statusInquiries
+	statusKnowsRevisions
+	statusHasRevision
 )
 
 // Bounds of what is read, since a peer may run other software.
@@ -83,7 +88,8 @@ func (m *Message) Append(b []byte) []byte {
 		fields.Flag(m.Extended)*flagExtended | fields.Flag(m.Witnessed)*flagWitnessed |
 		fields.Flag(m.KnowsTallies)*flagTallies | fields.Flag(m.KnowsStatus)*flagStatus | fields.Flag(m.All)*flagAll
 	if m.Kind == MsgTerm {
-		flags = fields.Flag(m.Term.Witnessed)*flagWitnessed | fields.Flag(m.Term.CompleteWitnessed)*flagCompleteWitnessed
+		flags = fields.Flag(m.Term.Witnessed)*flagWitnessed | fields.Flag(m.Term.CompleteWitnessed)*flagCompleteWitnessed |
+			fields.Flag(m.KnowsRevisions)*flagKnowsRevisions | fields.Flag(m.Term.Revision != 0)*flagHasRevision
 	}
 	b = append(b, wireVersion, byte(m.Kind), flags)
 	b = binary.AppendUvarint(b, m.TermID)
@@ -119,7 +125,7 @@ func (m *Message) Append(b []byte) []byte {
 				b = binary.LittleEndian.AppendUint64(b, uint64(h))
 			}
 		}
-		return b
+		return appendRevision(b, d.Revision)
 	}
 	b = binary.AppendUvarint(b, uint64(len(m.Items)))
 	for i := range m.Items {
@@ -149,8 +155,16 @@ func appendStatus(b []byte, s Status) []byte {
 	}
 	b = append(b, fields.Flag(s.Leaving)*statusLeaving|fields.Flag(s.Complete)*statusComplete|
 		fields.Flag(s.Presenting)*statusPresenting|fields.Flag(s.KnowsFolds)*statusFolds|
-		fields.Flag(s.KnowsInquiries)*statusInquiries)
-	return binary.LittleEndian.AppendUint64(b, s.Redis)
+		fields.Flag(s.KnowsInquiries)*statusInquiries|fields.Flag(s.KnowsRevisions)*statusKnowsRevisions|
+		fields.Flag(s.Revision != 0)*statusHasRevision)
+	return appendRevision(binary.LittleEndian.AppendUint64(b, s.Redis), s.Revision)
+}
+
+func appendRevision(b []byte, revision uint64) []byte {
+	if revision == 0 {
+		return b
+	}
+	return binary.AppendUvarint(b, revision)
 }
 
 func appendRows(b []byte, rows []core.PortableRow) []byte {
@@ -280,6 +294,10 @@ func Parse(b []byte) (m Message, err error) {
 		m.Term = r.term()
 		m.Term.Witnessed = flags&flagWitnessed != 0
 		m.Term.CompleteWitnessed = flags&flagCompleteWitnessed != 0
+		m.KnowsRevisions = flags&flagKnowsRevisions != 0
+		if flags&flagHasRevision != 0 {
+			m.Term.Revision = r.uvarint(1 << 62)
+		}
 	case m.Kind == MsgRelay:
 		m.Relay = r.relay()
 	case m.Kind == MsgTallies:
@@ -392,10 +410,15 @@ func (r *wireReader) item(kind MessageKind, termID uint64) (it Item) {
 
 func (r *wireReader) status() Status {
 	flags := r.Byte()
-	return Status{
+	s := Status{
 		Leaving: flags&statusLeaving != 0, Complete: flags&statusComplete != 0, Presenting: flags&statusPresenting != 0,
-		KnowsFolds: flags&statusFolds != 0, KnowsInquiries: flags&statusInquiries != 0, Redis: r.Uint64(),
+		KnowsFolds: flags&statusFolds != 0, KnowsInquiries: flags&statusInquiries != 0,
+		KnowsRevisions: flags&statusKnowsRevisions != 0, Redis: r.Uint64(),
 	}
+	if flags&statusHasRevision != 0 {
+		s.Revision = r.uvarint(1 << 62)
+	}
+	return s
 }
 
 func (r *wireReader) rows() (rows []core.PortableRow) {

@@ -28,6 +28,10 @@ func messages() []Message {
 		{Kind: MsgPing, KnowsStatus: true},
 		{Kind: MsgPong, KnowsStatus: true, Status: Status{Leaving: true, Complete: true, Presenting: true, Redis: 1 << 63}},
 		{Kind: MsgPong, KnowsStatus: true, Status: Status{KnowsFolds: true, KnowsInquiries: true}},
+		{Kind: MsgPing, KnowsStatus: true, Status: Status{KnowsRevisions: true}},
+		{Kind: MsgPing, KnowsStatus: true, Status: Status{KnowsRevisions: true, Revision: 3<<16 | 7}},
+		{Kind: MsgTerm, KnowsRevisions: true, Term: &Term{ID: 9, Voters: []uint32{1}}},
+		{Kind: MsgTerm, KnowsRevisions: true, Term: &Term{ID: 9, Revision: 3<<16 | 7, Voters: []uint32{1}}},
 		{Kind: MsgInquiry, Items: []Item{{Key: k, Limit: limit}}},
 		{Kind: MsgKnown, Items: []Item{{Key: k, Limit: limit, Rows: []core.PortableRow{{Incarnation: 5, Seq: core.RestartGap}}}}},
 		{Kind: MsgGrant, Items: []Item{{Key: k, Reply: writtenOff}}},
@@ -66,7 +70,7 @@ func TestMessagesComeBackAsTheyWere(t *testing.T) {
 			t.Errorf("kind %d: %v %s", m.Kind, err, diff)
 		}
 		for i := range b {
-			withoutStatus := m.Status != Status{} && i == len(b)-9
+			withoutStatus := m.Status != Status{} && i == len(b)-len(appendStatus(nil, m.Status))
 			if _, err := Parse(b[:i]); err == nil && !withoutStatus {
 				t.Errorf("kind %d: %d of %d bytes are a message", m.Kind, i, len(b))
 			}

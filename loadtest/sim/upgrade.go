@@ -108,12 +108,14 @@ func plain(m lease.Message) *lease.Message {
 	m.Extended, m.Witnessed = false, false
 	m.KnowsTallies, m.KnowsStatus = false, false
 	m.Status, m.All = lease.Status{}, false
+	m.KnowsRevisions = false
 	m.Items = slices.Clone(m.Items)
 	for i := range m.Items {
 		m.Items[i].Take.Most = 0
 	}
 	if m.Term != nil {
 		term := *m.Term
+		term.Revision = 0
 		term.Witnessed = false
 		term.CompleteWitnessed = false
 		m.Term = &term
