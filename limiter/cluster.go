@@ -85,7 +85,8 @@ type ClusterStats struct {
 	lease.Counts
 }
 
-func newLeaseClient(clock func() Instant, o *ClusterOptions, saves bool) *leaseClient {
+// newBucketClient returns a lease client with only the parts that buckets use. It sets the defaults of o.
+func newBucketClient(clock func() Instant, o *ClusterOptions) *leaseClient {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Waited == nil {
 		o.Waited = func(time.Duration) {}
@@ -98,6 +99,13 @@ func newLeaseClient(clock func() Instant, o *ClusterOptions, saves bool) *leaseC
 		started: make(chan struct{}), wake: wait.NewSignal(), inspect: make(chan func(*lease.Node)),
 		noRule: must.Get(Compile("none", conf.Limit{Requests: 1})),
 	}
+	c.state.Store(&ClusterStats{Authority: "none"})
+	c.clocks.Store(&clocks{})
+	return c
+}
+
+func newLeaseClient(clock func() Instant, o *ClusterOptions, saves bool) *leaseClient {
+	c := newBucketClient(clock, o)
 	self := lease.Member(cmp.Or(o.Self, rand.Uint64()))
 	if o.Redis != nil {
 		c.redis = redis.New(*o.Redis, redis.Options{Prefix: o.Prefix, TLS: o.RedisTLS})
@@ -112,8 +120,6 @@ func newLeaseClient(clock func() Instant, o *ClusterOptions, saves bool) *leaseC
 		Self: self, Redis: o.Redis != nil, Alone: o.Peers == nil, Nodes: o.Nodes, Available: o.Available,
 		Saves: saves, Nonce: rand.Uint32,
 	})
-	c.state.Store(&ClusterStats{Authority: "none"})
-	c.clocks.Store(&clocks{})
 	return c
 }
 

@@ -26,6 +26,7 @@ type leaseClient struct {
 	bootClock func() int64  // bootNS
 	budget    time.Duration // how long a request waits
 	waiters   sync.Pool     // of *waiter: a timer belongs to the clock that made it
+	driver    Driver        // nil, except in a Driven
 
 	// What the goroutine publishes.
 	started     chan struct{} // closed when it has started
@@ -187,17 +188,25 @@ func (c *leaseClient) run(ctx context.Context) {
 }
 
 // readBuckets passes on which local buckets lack tokens, and which have new uses.
-func (c *leaseClient) readBuckets() {
+func (c *leaseClient) readBuckets() { c.reportBuckets(c.node) }
+
+// leaseHolder is the part of lease.Node that hears of local buckets.
+type leaseHolder interface {
+	Ask(now lease.Instant, k lease.Key, b lease.LocalBucket)
+	Used(now lease.Instant, k lease.Key)
+}
+
+func (c *leaseClient) reportBuckets(to leaseHolder) {
 	c.mu.Lock()
 	requests, used := c.requests, c.used
 	c.requests, c.used = c.spareRequests, c.spareUsed
 	c.mu.Unlock()
 	now := c.now()
 	for _, q := range requests {
-		c.node.Ask(now, lease.Key(q.key), q.bucket)
+		to.Ask(now, lease.Key(q.key), q.bucket)
 	}
 	for _, k := range used {
-		c.node.Used(now, lease.Key(k))
+		to.Used(now, lease.Key(k))
 	}
 	clear(requests)
 	c.spareRequests, c.spareUsed = requests[:0], used[:0]
@@ -259,13 +268,7 @@ func (c *leaseClient) receive(from lease.Member, payload []byte) {
 
 // publish makes the node's state visible to requests.
 func (c *leaseClient) publish() {
-	// Before the fence; otherwise a request could take tokens of the old incarnation for new ones.
-	c.incarnation.Store(c.node.Incarnations())
-	here, now := c.clock(), c.now()
-	c.clocks.Store(&clocks{
-		bootMinusMono: now.MonoNS - here.MonoNS, unixMinusMono: here.UnixNS - here.MonoNS,
-		fenceNS: c.node.FenceNS(), roundTrip: c.node.RoundTrip(),
-	})
+	here, now := c.publishFence(c.node.FenceNS())
 	s := &ClusterStats{
 		Authority: c.node.Authority(), TermID: c.node.TermID(), Ready: c.node.Ready(now), Joined: c.node.Joined(),
 		Fenced: c.fenced(here) || c.node.OnOwnShare(), Keys: c.node.Leases(),
@@ -281,6 +284,21 @@ func (c *leaseClient) publish() {
 		c.options.Logger.Info("limits have another authority", "authority", s.Authority, "epoch", s.TermID)
 	}
 	c.state.Store(s)
+}
+
+// publishFence is the part of publish that decisions depend on. It returns its readings of the clocks.
+func (c *leaseClient) publishFence(fenceNS int64) (here Instant, now lease.Instant) {
+	// Before the fence; otherwise a request could take tokens of the old incarnation for new ones.
+	c.incarnation.Store(c.node.Incarnations())
+	here, now = c.clock(), c.now()
+	read := clocks{
+		bootMinusMono: now.MonoNS - here.MonoNS, unixMinusMono: here.UnixNS - here.MonoNS,
+		fenceNS: fenceNS, roundTrip: c.node.RoundTrip(),
+	}
+	if read != *c.clocks.Load() {
+		c.clocks.Store(new(read))
+	}
+	return here, now
 }
 
 // updateMembers tells the node which members the cluster has.

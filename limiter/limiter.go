@@ -118,14 +118,19 @@ func (l *Limiter) Run(ctx context.Context) error {
 	}
 	i := 0
 	for range wait.Ticks(ctx, sweepEvery) {
-		now, s := l.clock(), &l.keys.shards[i]
-		now.MonoNS = now.MonoNS - sweepLag
-		now.UnixNS = now.UnixNS - sweepLag
-		s.sweep(l.keys, now)
-		l.settleAbandoned(&s.holds, now)
+		l.sweep(&l.keys.shards[i])
 		i = (i + 1) % numShards
 	}
 	return nil
+}
+
+// sweep drops the idle buckets of a shard, and settles its abandoned holds.
+func (l *Limiter) sweep(s *shard) {
+	now := l.clock()
+	now.MonoNS -= sweepLag
+	now.UnixNS -= sweepLag
+	s.sweep(l.keys, now)
+	l.settleAbandoned(&s.holds, now)
 }
 
 // AwaitRun waits until Run has started so that requests can ask the authority, or until ctx ends. Without a

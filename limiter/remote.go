@@ -339,21 +339,19 @@ func (s *remoteSource) refuses(now Instant, c int64) bool {
 // how long the request has waited before, and is returned with what this call adds. b.mu is held, but not during
 // the wait.
 func (l *lessee) await(q *waitQueue, x *waiter, waited waitTime) (served bool, _ waitTime) {
-	b, c := l.b, l.client
-	began := time.Now()
-	left := func() time.Duration { return c.budget + 4*c.clocks.Load().roundTrip - waited.total - time.Since(began) }
-	served, late := x.wait(b, left())
+	c := l.client
+	left := func() time.Duration { return c.budget + 4*c.clocks.Load().roundTrip - waited.total - x.waited }
+	served, late := l.wait(x, left())
 	for late && x.queued && left() > 0 { // the round trip has grown, so the lease client responds later, too
-		served, late = x.wait(b, left())
+		served, late = l.wait(x, left())
 	}
 	// In the available mode, the lease client would have answered from the own share by now, if it had a processor.
 	starved := c.options.Available && !c.paused.Load()
 	expected := l.postponed || starved
 	if late && x.queued && expected && !waited.brief {
-		served, late = x.wait(b, lease.PostponeFor-waited.total-time.Since(began))
+		served, late = l.wait(x, lease.PostponeFor-waited.total-x.waited)
 	}
-	took := time.Since(began)
-	c.options.Waited(took)
+	c.options.Waited(x.waited)
 	switch {
 	case late && x.queued:
 		q.remove(x)
@@ -361,23 +359,29 @@ func (l *lessee) await(q *waitQueue, x *waiter, waited waitTime) (served bool, _
 	case late:
 		served = <-x.served // it was served just now
 	}
+	waited.total += x.waited
 	c.waiters.Put(x)
-	waited.total += took
 	return served, waited
 }
 
-// wait waits for the response, at most for a time. b.mu is held, but not during the wait.
-func (x *waiter) wait(b *bucket, most time.Duration) (served, late bool) {
-	b.mu.Unlock()
-	defer b.mu.Lock()
+// wait waits for the response to x, at most for a time. b.mu is held, but not during the wait.
+func (l *lessee) wait(x *waiter, most time.Duration) (served, late bool) {
+	l.b.mu.Unlock()
+	defer l.b.mu.Lock()
+	if driver := l.client.driver; driver != nil {
+		x.waited += driver.Suspend(most, x.answered)
+		return false, true // await finds a response like one that came at the last moment
+	}
+	began := time.Now()
 	x.timer.Reset(most)
 	select {
 	case served = <-x.served:
 		x.timer.Stop()
-		return served, false
 	case <-x.timer.C:
-		return false, true
+		late = true
 	}
+	x.waited += time.Since(began)
+	return served, late
 }
 
 // waitQueue has the requests that wait for tokens, in the order of their arrival. The bucket's mu guards it.
@@ -397,7 +401,10 @@ type waiter struct {
 	queued bool
 	served chan bool // true: the tokens are reserved for the request
 	timer  *time.Timer
+	waited time.Duration // so far; only the request uses it
 }
+
+func (x *waiter) answered() bool { return len(x.served) > 0 }
 
 const (
 	maxWaiters = 1024
@@ -418,6 +425,7 @@ func (q *waitQueue) push(c *leaseClient, cost int64) *waiter {
 	x.cost = cost
 	x.next = nil
 	x.queued = true
+	x.waited = 0
 	if q.last == nil {
 		q.first = x
 	} else {
