@@ -95,7 +95,7 @@ func TestEachAuthority(t *testing.T) {
 			c.running[2].end()
 			c.Wait(30 * time.Second)
 			served := int64(30 + c.spend(0, 1000))
-			writtenOff := c.running[0].buckets[0].writtenOff
+			writtenOff := c.running[0].buckets[0].state().WrittenOff
 			if served > 1000 || writtenOff > 30 || !excused(deadLeases, 1000-served, writtenOff) {
 				c.t.Errorf("%d were served, and %d are written off", served, writtenOff)
 			}

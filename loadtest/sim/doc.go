@@ -1,18 +1,21 @@
-// Package sim runs a whole cluster of limiters in one goroutine and in simulated time. Every node has the
-// state machine of production (limiter/lease). The network delays, loses, repeats and reorders messages.
-// Nodes are partitioned, die and pause, and Redis fails, hangs or loses its memory. The same seed always
-// gives the same run.
+// Package sim runs a whole cluster of limiters in one event loop and in simulated time. Every node has the
+// buckets and decisions of production (limiter.Driven) and its state machine (limiter/lease). The network delays,
+// loses, repeats and reorders messages. Nodes are partitioned, die and pause, and Redis fails, hangs or loses its
+// memory. The same seed always gives the same run.
 //
-//	events, by time ──▶ Simulation ──┬─ request ──▶ local bucket ──Ask──▶ lease.Node
-//	                                 ├─ tick ───────────────────▶ lease.Node ──▶ messages, calls
-//	                                 ├─ message ────────────────▶ lease.Node
+//	events, by time ──▶ Simulation ──┬─ request ──▶ Limiter.Decide ──Ask──▶ lease.Node
+//	                                 ├─ tick ─────────────────────────────▶ lease.Node ──▶ messages, calls
+//	                                 ├─ message ──────────────────────────▶ lease.Node
 //	                                 └─ fault
+//
+// Decide blocks while it waits for an authority, so each request runs in a coroutine (coroutine.go). The event loop
+// resumes it when its bucket has a response or its time is up, and only one of the two runs at any moment.
 //
 // After every admission, the simulation checks that no trailing window has more admissions of a key than its
 // limit; for a quota by the calendar, that no period has. Each message with tables must fit into what the cluster
 // carries. The exceptions to the limit are rows in judge.go, and those of single tests in excuses_test.go. Each quotes
 // the manual, and go test -v ends with the number of runs that have needed it.
 //
-// It does not cover a bucket's atomic token counter and the locks (tests of package limiter), the wire format
-// (limiter/lease), and the scripts (limiter/redis, with a real server).
+// It does not cover races between goroutines, the lease client's loop and the handover of buckets (tests of package
+// limiter), the wire format (limiter/lease), and the scripts (limiter/redis, with a real server).
 package sim

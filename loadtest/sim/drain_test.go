@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit/long"
-	"sluice/limiter/core"
+	"sluice/limiter"
 )
 
 // deploy is a cluster in which some nodes are to stop. One tenant has a quota of deployLimit in an hour.
@@ -100,16 +100,15 @@ func (d *deploy) split(some []*node, apart bool) {
 func (d *deploy) hold(n *node, held int64) (settle func(cost int64)) {
 	d.t.Helper()
 	b := n.buckets[0]
-	if b.tokens < held {
-		d.t.Fatalf("seed %d: the node has only %d tokens", d.Seed, b.tokens)
+	if tokens := b.state().Tokens; tokens < held {
+		d.t.Fatalf("seed %d: the node has only %d tokens", d.Seed, tokens)
 	}
-	b.tokens -= held
+	q := &request{cost: 1, hold: &limiter.Hold{Tokens: held, Whole: true}}
+	b.request(q)
+	n.flush()
 	return func(cost int64) {
-		used := min(cost, held)
-		b.tokens += held - used
-		b.overdraft += cost - used
-		b.runs = append(b.runs, core.Run{At: b.limit.Stamp(n.clock()) + 1, N: uint32(used)})
-		n.used = append(n.used, b.key)
+		q.settle(cost)
+		n.flush()
 	}
 }
 

@@ -25,7 +25,7 @@ func (s *Simulation) fault(f Fault, on bool) {
 			// It gets requests before its timers have run.
 			for _, k := range s.keysOf(n) {
 				for range 20 {
-					n.buckets[k].request(request{cost: 1})
+					n.buckets[k].request(&request{cost: 1})
 				}
 			}
 			n.flush()

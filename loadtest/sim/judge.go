@@ -200,9 +200,7 @@ func (n *node) noteLent() {
 // unreadUses is the number of uses of a key that are still in the bucket. Those of the share are not in lent yet.
 func (n *node) unreadUses(k int) (uses int64) {
 	if b := n.buckets[k]; b != nil && n.alive {
-		for _, r := range b.runs {
-			uses += int64(r.N)
-		}
+		uses = b.state().Unread
 	}
 	return uses
 }

@@ -59,7 +59,7 @@ func (c *lifeCluster) Ask(q life.Request) (r life.Response, sent bool, err error
 	case r.Status != life.Admitted:
 	case tier.Overage == 0:
 		t.usedCredit += q.Cost
-	case t.waived < quota.writtenOff:
+	case t.waived < quota.state().WrittenOff:
 		t.waived++
 	default:
 		t.billed++
@@ -69,30 +69,25 @@ func (c *lifeCluster) Ask(q life.Request) (r life.Response, sent bool, err error
 
 // charge has a node decide about one count, and waits for the decision.
 func (c *lifeCluster) charge(n *node, k int, limit lease.Limit, cost int64) (*bucket, life.Response) {
-	b := n.buckets[k]
-	if b == nil {
-		b = &bucket{n: n, key: k, limit: limit}
-		n.buckets[k] = b
-	}
-	b.setLimit(limit)
+	b := n.bucket(k, limit)
 	r := life.Response{Limit: limit.Tokens, NoCopy: !n.node.KeepsCopy(key(k))}
-	b.request(request{cost: cost, done: func(admitted bool) {
+	q := &request{cost: cost}
+	q.done = func(admitted bool) {
 		r.At = time.Duration(c.now)
-		r.Remaining = min(max(0, b.tokens+b.free), limit.Tokens)
+		r.Remaining = q.quota.Remaining
 		switch {
 		case admitted:
 			r.Status = life.Admitted
-		case b.unanswered:
+		case q.quota.Unanswered:
 			r.Status, r.RetryAfter = life.Unknown, time.Second
 		default:
 			r.Status, r.RetryAfter = life.Exceeded, time.Second
-			r.Remaining = min(r.Remaining, limit.Tokens, cost-1)
 		}
-	}})
+	}
+	b.request(q)
 	n.flush()
 	for r.Status == "" {
 		c.step(math.MaxInt64)
-		b.expire()
 	}
 	if r.Status == life.Unknown && c.Available {
 		r.Lent = n.node.Count(n.clock(), key(k)).Lent

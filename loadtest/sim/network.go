@@ -24,7 +24,7 @@ func (n *node) probes(o *node) bool {
 // flush sends the node's messages and calls.
 func (n *node) flush() {
 	w := n.w
-	n.node.Dispatch(n.clock())
+	n.process.dispatch()
 	outbox := n.node.Outbox()
 	for i := range outbox {
 		e := &outbox[i]

@@ -34,10 +34,8 @@ func outageEnds(t *testing.T, o Options) []time.Duration {
 			if !n.alive || n.paused || !n.ready {
 				continue
 			}
-			if n.buckets[k] == nil {
-				n.buckets[k] = &bucket{n: n, key: k, limit: lease.Limit{Tokens: o.Limit, Window: o.Window}}
-			}
-			n.buckets[k].request(request{cost: 1, done: func(admitted bool) {
+			b := n.bucket(k, lease.Limit{Tokens: o.Limit, Window: o.Window})
+			b.request(&request{cost: 1, done: func(admitted bool) {
 				if !admitted {
 					ends[i] = max(ends[i], at+every, every) // also if it came before the fault
 				}

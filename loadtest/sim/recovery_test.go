@@ -106,8 +106,8 @@ func TestTheOwnShareOfANewProcessStartsFromItsCopy(t *testing.T) {
 			if n.node.KeepsCopy(key(0)) {
 				left = int64(deployLimit - served)
 			}
-			if shown := b.tokens + b.free; shown > left || shown < left-1 || b.unanswered {
-				t.Errorf("%d served: node %d shows %d (unknown: %v), want %d", served, n.id, shown, b.unanswered, left)
+			if shown := b.shown(); shown > left || shown < left-1 || b.state().Unanswered {
+				t.Errorf("%d served: node %d shows %d (unknown: %v), want %d", served, n.id, shown, b.state().Unanswered, left)
 			}
 			if lent := n.node.Counts().Lent; lent != min(1, left) {
 				t.Errorf("%d served: node %d has admitted %d, with %d left", served, n.id, lent, left)
@@ -128,8 +128,8 @@ func TestANodeThatIsCutOffShowsWhatItKnows(t *testing.T) {
 		n.cut, n.noRedis = true, true
 		d.wait(recoversWithin)
 		d.want("from the share", d.ask(more, []*node{n}), more)
-		if b := n.buckets[0]; b.tokens+b.free != left-more {
-			t.Errorf("node %d shows %d, want %d", i, b.tokens+b.free, left-more)
+		if b := n.buckets[0]; b.shown() != left-more {
+			t.Errorf("node %d shows %d, want %d", i, b.shown(), left-more)
 		}
 	}
 }

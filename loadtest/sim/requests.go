@@ -97,12 +97,7 @@ func (s *Simulation) sendTo(n *node, k int) {
 		k, limit.Window = n.periodKey(k), s.Window+periodSlack
 	}
 	s.expect(k)
-	p := n.buckets[k]
-	if p == nil {
-		p = &bucket{n: n, key: k, limit: limit}
-		n.buckets[k] = p
-	}
-	p.request(request{cost: 1})
+	n.bucket(k, limit).request(&request{cost: 1})
 	n.flush()
 }
 

@@ -32,6 +32,7 @@ type Simulation struct {
 	servers    uint64 // how many identities Redis servers have had
 
 	over       bool          // no more random requests and bursts come
+	ended      bool          // see close
 	troubledNS int64         // when a node was last seen in trouble: see faultWithin
 	splitNS    int64         // when two authorities last granted, while a key was above its limit
 	mostLeft   int           // the most nodes that had left the cluster at one time during faults
@@ -47,7 +48,7 @@ type node struct {
 	name    lease.Member
 	node    *lease.Node
 	buckets map[int]*bucket
-	used    []int // keys with new uses
+	process *process
 	alive   bool
 	paused  bool
 	held    bool // about to be upgraded: requests wait
@@ -89,7 +90,11 @@ func (n *node) clock() lease.Instant {
 func key(i int) lease.Key { return lease.Key{uint64(i+1) * 0x9e3779b97f4a7c15, uint64(i)} }
 
 // Run simulates a cluster until For is over, or until the first violation.
-func Run(o Options) Result { return start(o).run() }
+func Run(o Options) Result {
+	s := start(o)
+	defer s.close()
+	return s.run()
+}
 
 // start starts the nodes.
 func start(o Options) *Simulation {
@@ -174,10 +179,10 @@ func (n *node) boot() {
 	}
 	n.server = n.configured
 	n.bornNS = w.now
-	n.buckets = map[int]*bucket{}
 	n.seen, n.left = map[int]int64{}, map[int]bool{}
 	n.oneWay = map[int]bool{}
 	n.node = n.newNode()
+	n.startLimiter()
 	n.load()
 	n.gossip()
 }
@@ -212,6 +217,7 @@ func (n *node) gossip() {
 		}
 	}
 	slices.Sort(left)
+	n.process.members = len(members)
 	n.node.SetLeft(left)
 	n.node.SetMembers(n.clock(), members)
 }
@@ -226,7 +232,7 @@ func (n *node) tick() {
 		if n.ticks%3 == 0 {
 			n.gossip()
 		}
-		n.readUses()
+		n.process.beginTick()
 		n.node.Tick(n.clock())
 		n.flush()
 		n.save(false)
@@ -240,15 +246,6 @@ func (n *node) tick() {
 		}
 	}
 	n.w.after(lease.TickEvery, n.tick)
-}
-
-// readUses tells the node which keys have new uses.
-func (n *node) readUses() {
-	used := n.used
-	n.used = nil
-	for _, k := range used {
-		n.node.Used(n.clock(), key(k))
-	}
 }
 
 // warmUp is when requests begin. The cluster has an authority by then.

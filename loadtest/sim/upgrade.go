@@ -44,12 +44,12 @@ func (n *node) upgradeAndDrain(drain time.Duration) {
 		n.nonce++
 		n.plain = false
 		n.name = lease.Member(uint64(n.id+1)<<32 | uint64(n.nonce))
-		n.buckets = map[int]*bucket{}
 		if drain > 0 {
 			n.drainBeside(before, n.server, drain)
 		}
 		n.server = n.configured
 		n.node = n.newNode()
+		n.startLimiter()
 		before.ExportState(n.clock(), func(part []byte) {
 			if err := n.node.ImportState(part); err != nil {
 				panic("BUG: " + err.Error())
