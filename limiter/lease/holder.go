@@ -304,6 +304,11 @@ func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
 		l.account.Return(granted) // nobody may spend them
 		h.counts.GivenBack += granted
 		a.Outcome, a.Granted = Unavailable, 0
+	case l.lowered && granted > 0: // they were granted under the former limit; requests wait for the next take
+		l.account.Return(granted)
+		h.counts.GivenBack += granted
+		h.push(l, true)
+		return
 	case r.Verdict == core.Closed && h.authority().answersSoon(now):
 		return // requests wait, also those that come in the meantime: see askWaiting
 	case r.Verdict == core.Closed:

@@ -219,3 +219,28 @@ func TestTheUseOfASmallQuotaIsReportedSoon(t *testing.T) {
 		t.Errorf("the authority knows of %d uses, want 1", used)
 	}
 }
+
+// lowering is a bucket whose limit falls just after a take has been made.
+type lowering struct {
+	*fakeBucket
+	to Limit
+}
+
+func (b lowering) Tokens() int64 {
+	b.limit = b.to
+	return b.tokens
+}
+
+func TestAGrantUnderAHigherLimitIsNotSpent(t *testing.T) {
+	n, now := loneNode(t)
+	b := lowering{&fakeBucket{limit: Limit{Tokens: 10_000, Window: time.Hour}, lack: 1}, Limit{Tokens: 50, Window: time.Hour}}
+	n.Ask(now, Key{1, 2}, b)
+	n.Dispatch(now)
+	if b.tokens > b.to.Tokens {
+		t.Errorf("the bucket has %d tokens of a limit of %d", b.tokens, b.to.Tokens)
+	}
+	n.Dispatch(now)
+	if b.tokens != 1 {
+		t.Errorf("the bucket has %d tokens after the next take, want 1 for its request", b.tokens)
+	}
+}
