@@ -348,11 +348,12 @@ func (r *redisClient) sharesOneCall() bool { return true }
 
 func (r *redisClient) tick(Instant) { r.departure.handOnCopies() }
 
-func (r *redisClient) flushed(Instant) bool {
+func (r *redisClient) flushed(now Instant) bool {
 	if slices.ContainsFunc(r.copier.queue, (*lease).copiesLack) {
 		return false
 	}
-	return r.redis.down || r.view.termID == 0 || (!r.inFlight && r.holder.quiet())
+	failed := r.redis.down && !r.answersSoon(now) // one late reply is no reason to give up
+	return failed || r.view.termID == 0 || (!r.inFlight && r.holder.quiet())
 }
 
 func (r *redisClient) awaitsHeirs(now Instant) bool {
