@@ -89,8 +89,8 @@ type TallyUpdate struct {
 	Tag        uint64 // tagBytes of the key
 	Unreported int64  // uses of the sender that the authority lacks
 
-	// FromAuthority says that the authority has answered the sender since its last update, Age ago. It had Reported
-	// uses inside the window then, of which the oldest was to leave after Reset.
+	// FromAuthority says that the sender has news of an answer that the authority gave Age ago. It had Reported uses
+	// inside the window then, of which the oldest was to leave after Reset.
 	FromAuthority bool
 	Reported      int64
 	Age, Reset    time.Duration

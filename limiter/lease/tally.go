@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -12,7 +13,8 @@ import (
 // node then knows how much of a quota is left, about a second late.
 //
 // No token is granted on the word of a tally. It only says what clients are shown, and how large the stock should be.
-// So updates are not acknowledged: one that is lost is replaced by the next.
+// So updates are not acknowledged: one that is lost is replaced by the next. A large rise of the authority's count is
+// sent several times, because no next update may follow.
 
 const (
 	gossipEvery = time.Second
@@ -21,6 +23,8 @@ const (
 	sameMoment = 50 * time.Millisecond
 	// tallyStays is how long the tally of a key without a lease is kept. Other nodes have reported their uses by then.
 	tallyStays = 2 * reportMax
+	// mostRepeats bounds how often a rise of the authority's count is sent again.
+	mostRepeats = 5
 )
 
 // tally is what this node knows of the uses of a key on all nodes.
@@ -37,6 +41,8 @@ type tally struct {
 	gossipedNS int64 // when this node last sent an update; without a lease, when it last got one
 	queued     bool  // in tallies.unsent
 	firstHand  bool  // the authority has told this node, and the others have not heard of it
+	repeats    int8  // further gossips that carry reported
+	risen      int32 // by how much the authority's replies have raised reported since the last gossip
 }
 
 // unreportedUses are uses of another incarnation that the authority lacks.
@@ -160,7 +166,11 @@ func (all *tallies) setReported(t *tally, reported, atNS int64, reset time.Durat
 func (all *tallies) replied(now Instant, l *lease, r core.Reply) {
 	held := max(r.Held, l.account.Tokens()+l.account.Unreported()) // an older owner does not say it
 	limit := l.limit()
-	all.setReported(l.tally, max(0, limit.Tokens-r.Pool-held), now.MonoNS, limit.duration(r.Reset))
+	reported := max(0, limit.Tokens-r.Pool-held)
+	if t := l.tally; t.reportedNS != 0 && reported > t.reported {
+		t.risen = int32(min(int64(t.risen)+reported-t.reported, math.MaxInt32))
+	}
+	all.setReported(l.tally, reported, now.MonoNS, limit.duration(r.Reset))
 	l.tally.firstHand = true
 	all.changed(l.tally)
 }
@@ -210,10 +220,10 @@ func (all *tallies) gossip(now Instant) {
 		t.queued = false
 		if t.lease != nil {
 			updates = append(updates, t.update(now))
+			t.queued = t.repeats > 0
 		}
 	}
-	clear(all.unsent)
-	all.unsent = all.unsent[:0]
+	all.unsent = slices.DeleteFunc(all.unsent, func(t *tally) bool { return !t.queued })
 	for _, part := range splitTallies(updates) {
 		all.cluster.sendTallies(part)
 	}
@@ -223,7 +233,7 @@ func (all *tallies) gossip(now Instant) {
 func (t *tally) update(now Instant) TallyUpdate {
 	// More than 1 % is on its way to the authority, and would count twice until the next gossip.
 	u := TallyUpdate{Tag: t.tag, Unreported: min(t.lease.unreported(), t.lease.limit().Tokens/standingPart)}
-	if t.firstHand && t.reportedNS != 0 {
+	if (t.firstHand || t.repeats > 0) && t.reportedNS != 0 {
 		u.FromAuthority = true
 		u.Reported = t.reported
 		u.Age = now.since(t.reportedNS)
@@ -231,9 +241,18 @@ func (t *tally) update(now Instant) TallyUpdate {
 			u.Reset = time.Duration(t.resetNS - t.reportedNS)
 		}
 	}
+	t.planRepeats()
 	t.firstHand = false
 	t.gossipedNS = now.MonoNS
 	return u
+}
+
+// planRepeats follows an update. Each 2 % of a quota by which the count has risen are worth another one. The usual
+// report of 1 % gets none.
+func (t *tally) planRepeats() {
+	worth := int64(t.risen) / max(1, 2*t.lease.limit().Tokens/standingPart)
+	t.repeats = int8(min(max(0, int64(t.repeats)-1)+worth, mostRepeats))
+	t.risen = 0
 }
 
 // merge adds the update of another incarnation, and returns the lease of its key, or nil.
