@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"fmt"
 	"iter"
 	"runtime"
+	"runtime/debug"
 	"testing"
 	"time"
 
@@ -11,7 +13,8 @@ import (
 
 // The generators' shares of a long run, which add up to 1.
 const (
-	triplesShare    = 0.30
+	triplesShare    = 0.15
+	shortLivesShare = 0.15
 	livesShare      = 0.12
 	roughLivesShare = 0.14
 	monthsShare     = 0.05
@@ -37,6 +40,29 @@ func onTwoCores(t *testing.T, share float64) float64 {
 // seeds returns the seeds of a generator. A short run has count of them, from 0 on.
 func seeds(t *testing.T, count int, share float64) iter.Seq[uint64] {
 	return long.Seeds(t, long.Plan{Count: count, Share: onTwoCores(t, share)})
+}
+
+// eachSeed plays each seed of a generator as a subtest. Every failure logs the command that repeats it.
+func eachSeed(t *testing.T, count int, share float64, play func(t *testing.T, seed uint64)) {
+	generator := t
+	for seed := range long.SharedSeeds(long.Plan{Count: count, Share: onTwoCores(t, share)}) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Cleanup(func() {
+				if t.Failed() {
+					t.Log(long.Repeat(generator, seed))
+				}
+			})
+			defer failOnPanic(t)
+			play(t, seed)
+		})
+	}
+}
+
+// failOnPanic is deferred, so that a broken invariant of the product ends only one run.
+func failOnPanic(t *testing.T) {
+	if r := recover(); r != nil {
+		t.Errorf("panic: %v\n%s", r, debug.Stack())
+	}
 }
 
 // runSeed returns the seed of a long run. Unlike long.Seed, it logs no command that would repeat all subtests.

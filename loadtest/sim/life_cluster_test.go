@@ -20,6 +20,7 @@ type lifeCluster struct {
 	snapshot    *redis // of the configured server; nil: it has none
 	requests    int    // since it was configured
 	lateUntilNS int64
+	weather     weather
 
 	tiers, formerTiers     map[string]life.Tier
 	version, formerVersion uint64
@@ -52,10 +53,13 @@ type lifeTenant struct {
 // databaseLag is how long a change takes to reach other nodes through the database.
 const databaseLag = 500 * time.Millisecond
 
-func startLife(l life.Life) *lifeCluster {
-	c := &lifeCluster{tiers: life.Tiers()}
+func startLife(l life.Life) *lifeCluster { return startLifeIn(l, weather{}) }
+
+func startLifeIn(l life.Life, w weather) *lifeCluster {
+	c := &lifeCluster{tiers: life.Tiers(), weather: w}
 	c.Simulation = start(Options{
 		Seed: l.Seed, Nodes: life.MinNodes, Redis: l.Redis, Available: !l.Strict, Calm: true, Disks: true,
+		Drift: w.drift,
 	})
 	for len(c.nodes) < l.Nodes {
 		c.join()
@@ -121,6 +125,7 @@ func (c *lifeCluster) calmFor(d time.Duration) step {
 func (c *lifeCluster) nextVersion() uint64 { return uint64(c.now / 1e6) }
 
 func (c *lifeCluster) Begin(change life.Change) {
+	c.noteChange(noNode, "a change begins:", change)
 	var chosen []*node
 	for _, i := range change.Nodes {
 		chosen = append(chosen, c.running[i%len(c.running)])
@@ -196,6 +201,10 @@ func (c *lifeCluster) Begin(change life.Change) {
 		t.operator, t.version = change.Tier, c.nextVersion()
 	case life.EditLimit:
 		c.edit(change.Tier, change.Requests)
+	}
+	if c.weather.isStormy() {
+		c.setStorm(c.weather.storm)
+		c.then(c.pause(stormOutlasts), once(func() { c.setStorm(storm{}) }))
 	}
 	if change.Hurried {
 		c.then(func() bool { return !slices.ContainsFunc(c.running, func(n *node) bool { return !n.ready }) })

@@ -11,16 +11,17 @@ import (
 
 func TestLives(t *testing.T) {
 	long.Test(t)
-	for s := range seeds(t, 24, livesShare) {
-		playLife(t, life.Generate(s))
-	}
+	eachSeed(t, 24, livesShare, func(t *testing.T, s uint64) { playInItsWeather(t, life.Generate(s)) })
 }
 
 func TestRoughLives(t *testing.T) {
 	long.Test(t)
-	for s := range seeds(t, 6, roughLivesShare) {
-		t.Run(fmt.Sprint(s), func(t *testing.T) { playWithSaves(t, life.Rough(s)) })
-	}
+	eachSeed(t, 6, roughLivesShare, func(t *testing.T, s uint64) { playInItsWeather(t, life.Rough(s)) })
+}
+
+func TestShortLives(t *testing.T) {
+	long.Test(t)
+	eachSeed(t, 24, shortLivesShare, func(t *testing.T, s uint64) { playInItsWeather(t, life.Short(s)) })
 }
 
 func TestTriples(t *testing.T) {
@@ -28,13 +29,13 @@ func TestTriples(t *testing.T) {
 	if long.On() {
 		share := onTwoCores(t, triplesShare)
 		all := life.Triples(runSeed())
-		long.Shuffled(t, len(all), share, func(t *testing.T, i int) { playWithSaves(t, all[i]) })
+		long.Shuffled(t, len(all), share, func(t *testing.T, i int) { playInItsWeather(t, all[i]) })
 		return
 	}
 	const oneIn = 101
 	all := life.Triples(0)
 	for i := 0; i < len(all); i += oneIn {
-		t.Run(fmt.Sprint(i), func(t *testing.T) { playWithSaves(t, all[i]) })
+		t.Run(fmt.Sprint(i), func(t *testing.T) { playInItsWeather(t, all[i]) })
 	}
 }
 
@@ -66,6 +67,8 @@ func TestFoundLives(t *testing.T) {
 	playLife(t, sixTenants(life.Generate(1798702422001793)))
 	// a grant got lost with its term and its owner, and an old copy brought it back after its node had stopped
 	playLife(t, life.Generate(1799066716166669))
+	// a credit is refilled unless its use is saved
+	playWithSaves(t, life.Generate(5000064))
 }
 
 func TestFoundRoughLives(t *testing.T) {
@@ -87,6 +90,10 @@ func TestFoundRoughLives(t *testing.T) {
 	playWithSaves(t, life.Rough(1798948420000382))
 	// a term begins just after a costly request was rejected, so its node keeps the tokens until the next batch
 	playWithSaves(t, life.Rough(1799065602001263))
+	// a refill was in flight when a request brought a lower tier
+	playWithSaves(t, life.Rough(1799080620403898))
+	// a node dies with the tokens that it has gathered for a costly request
+	playWithSaves(t, life.Rough(5009403))
 
 	abandoned := sixTenants(life.Rough(198)) // a node crashes, comes back without its disk, and is removed
 	playWithSaves(t, abandoned)
@@ -160,8 +167,9 @@ func TestAMonthOfManyProcesses(t *testing.T) {
 
 func playMonth(t *testing.T, seed uint64, processes int) {
 	l := life.Month(seed, processes)
-	if err := life.Play(l, startLife(l)); err != nil {
-		t.Errorf("%d processes, strict %v, Redis %v: %v", processes, l.Strict, l.Redis, err)
+	c := startLifeIn(l, weather{drift: weatherOf(seed).drift})
+	if err := life.Play(l, c); err != nil {
+		t.Errorf("%d processes, strict %v, Redis %v: %v", processes, l.Strict, l.Redis, c.withHistory(err))
 	}
 }
 
@@ -173,7 +181,20 @@ func playLife(t *testing.T, l life.Life) {
 // playWithSaves plays a life in which the nodes keep saving the use of credits.
 func playWithSaves(t *testing.T, l life.Life) {
 	t.Helper()
-	c := startLife(l)
+	playIn(t, l, weather{})
+}
+
+// playInItsWeather is playWithSaves in the weather of the life's seed.
+func playInItsWeather(t *testing.T, l life.Life) {
+	t.Helper()
+	playIn(t, l, weatherOf(l.Seed))
+}
+
+func playIn(t *testing.T, l life.Life, w weather) {
+	t.Helper()
+	defer failOnPanic(t)
+	l.Stormy = w.isStormy()
+	c := startLifeIn(l, w)
 	c.keepSavingCredits()
 	play(t, l, c)
 }
@@ -181,8 +202,8 @@ func playWithSaves(t *testing.T, l life.Life) {
 func play(t *testing.T, l life.Life, c *lifeCluster) {
 	t.Helper()
 	if err := life.Play(l, c); err != nil {
-		t.Errorf("seed %d, strict %v, %d nodes, Redis %v, %v:\n%v",
-			l.Seed, l.Strict, l.Nodes, l.Redis, l.Changes, err)
+		t.Errorf("seed %d, strict %v, %d nodes, Redis %v, %+v, %v:\n%v",
+			l.Seed, l.Strict, l.Nodes, l.Redis, c.weather, l.Changes, c.withHistory(err))
 	}
 }
 

@@ -58,6 +58,7 @@ func (n *node) flush() {
 			if !n.reaches(o) {
 				copies = 0
 			}
+			n.noteMessage(e, copies == 0)
 			for range copies {
 				delay := w.Distance/2 + 100*time.Microsecond + time.Duration(w.rnd.ExpFloat64()*float64(300*time.Microsecond))
 				delay += w.around(w.Busy + w.late)
@@ -142,6 +143,7 @@ func (n *node) call(node *lease.Node, server *redis, calls []lease.Call) {
 			return
 		}
 		done = true
+		n.noteCalls(calls, results, err)
 		n.node.Done(n.clock(), sent, calls, results, err)
 		n.flush()
 	}
@@ -150,7 +152,7 @@ func (n *node) call(node *lease.Node, server *redis, calls []lease.Call) {
 			return
 		}
 		results = server.execute(calls)
-		if w.rnd.Float64() < w.Loss/4 {
+		if w.rnd.Float64() < w.Loss/4+w.redisLate {
 			return
 		}
 		w.after(there+w.around(w.late/8), func() { // some replies miss the timeout

@@ -38,6 +38,9 @@ type Simulation struct {
 	mostLeft   int           // the most nodes that had left the cluster at one time during faults
 	late       time.Duration // the average delay of messages by an overload, while that lasts
 
+	redisLate float64 // share of Redis's replies that miss the timeout
+	history   history
+
 	restartedNS []int64 // for processes that have ended: when they last spent of their own shares
 }
 
@@ -74,6 +77,9 @@ type node struct {
 
 	announced bool // it has announced that it leaves, and may still drain
 	unhurried bool // like 0.6.0, it counts on the vote of such a node until that is no member
+
+	state         nodeState // as last noted in the history
+	unjoinedTicks int       // see checkVote
 
 	predecessors []*lease.Node // that still drain after an upgrade
 
@@ -121,9 +127,15 @@ func start(o Options) *Simulation {
 func (s *Simulation) run() Result {
 	o := s.Options
 	for _, f := range o.Faults {
-		s.after(f.At, func() { s.fault(f, true) })
+		s.after(f.At, func() {
+			s.noteChange(noNode, "a fault begins:", f)
+			s.fault(f, true)
+		})
 		if f.Until > f.At {
-			s.after(f.Until, func() { s.fault(f, false) })
+			s.after(f.Until, func() {
+				s.noteChange(noNode, "a fault ends:", f)
+				s.fault(f, false)
+			})
 		}
 	}
 	switch {
@@ -149,6 +161,7 @@ func (s *Simulation) run() Result {
 		s.TakesSent += int64(c.Takes + c.Reports)
 	}
 	s.Terms = int(s.nodes[0].node.TermID()>>16) - int(begun>>16)
+	s.Err = s.withHistory(s.Err)
 	return s.Result
 }
 
@@ -238,6 +251,7 @@ func (n *node) tick() {
 		n.save(false)
 		n.restore()
 		n.noteLent()
+		n.checkInvariants()
 		// Like /readyz: once ready, a node stays ready until it leaves.
 		able := n.node.Ready(n.clock()) && n.node.Joined()
 		overdue := n.w.now-n.bornNS > int64(readyMost)
@@ -245,8 +259,11 @@ func (n *node) tick() {
 			n.ready = true
 		}
 	}
+	n.noteState()
 	n.w.after(lease.TickEvery, n.tick)
 }
+
+func ticksIn(d time.Duration) int { return int(d / lease.TickEvery) }
 
 // warmUp is when requests begin. The cluster has an authority by then.
 const warmUp = 12 * time.Second

@@ -11,6 +11,7 @@ import (
 type ledger struct {
 	run      *excuse.Run
 	strict   bool
+	stormy   bool
 	tiers    map[string]Tier
 	accounts []*account
 	nodes    int
@@ -28,13 +29,15 @@ type ledger struct {
 
 	// lostLeases says for each running node, by position, how often it has lost the record of its leases.
 	lostLeases [maxNodes]int64
-	abandoned  int64         // the same for all nodes that have been removed, until their leases are free
-	changedAt  time.Duration // of the last response during a change of the nodes or the authority
-	lastAt     time.Duration // of the last response
+	abandoned  int64 // the same for all nodes that have been removed, until their leases are free
+	// leftInStorm is the number of nodes that were removed or replaced in a storm, until their leases are free.
+	leftInStorm int64
+	changedAt   time.Duration // of the last response during a change of the nodes or the authority
+	lastAt      time.Duration // of the last response
 }
 
 func newLedger(l Life) *ledger {
-	g := &ledger{run: Excuses.Begin(), strict: l.Strict, tiers: Tiers(), nodes: l.Nodes, redis: l.Redis}
+	g := &ledger{run: Excuses.Begin(), strict: l.Strict, stormy: l.Stormy, tiers: Tiers(), nodes: l.Nodes, redis: l.Redis}
 	for _, t := range l.Tenants {
 		g.accounts = append(g.accounts, &account{Tenant: t, tokens: []string{t.Tier}})
 	}
@@ -70,7 +73,8 @@ func percentOf(size int64) int64 { return max(min(size, 1), size/100) }
 func (g *ledger) begin(c Change) {
 	g.change = c
 	g.faultBegan = g.faultBegan || c.Kind.isFault()
-	g.hadFault = g.hadFault || c.Kind.isFault()
+	g.leftInStorm += g.leavingInStorm()
+	g.hadFault = g.hadFault || c.Kind.isFault() || g.stormy
 	if slices.Contains(g.hurried, MoveRedis) && g.is(UpgradeAndDrain, MoveRedis) {
 		g.metTakeover = true
 	}
@@ -160,11 +164,11 @@ func without(byNode [maxNodes]int64, positions []int) (staying [maxNodes]int64) 
 // noteTime ends the wait for abandoned leases, or begins it anew while the nodes or the authority change.
 func (g *ledger) noteTime(at time.Duration) {
 	g.lastAt = at
-	if at > g.changedAt+reclaimAfter {
-		g.abandoned = 0
-	}
 	if g.changesAuthority() {
 		g.changedAt = at
+	}
+	if at > g.changedAt+reclaimAfter {
+		g.abandoned, g.leftInStorm = 0, 0
 	}
 }
 
@@ -232,7 +236,10 @@ var (
 // is reports whether the change in progress is of one of these kinds.
 func (g *ledger) is(kinds ...Kind) bool { return slices.Contains(kinds, g.change.Kind) }
 
-func (g *ledger) inFault() bool { return g.faultBegan || g.metTakeover }
+func (g *ledger) inFault() bool { return g.faultBegan || g.metTakeover || g.inStorm() }
+
+// inStorm reports whether the network is bad, or the cluster has not come to rest since it was.
+func (g *ledger) inStorm() bool { return g.stormy && (!g.is("") || len(g.hurried) > 0) }
 
 // overloaded reports whether the change in progress began while messages were late.
 func (g *ledger) overloaded() bool { return slices.Contains(g.hurried, LateMessages) }

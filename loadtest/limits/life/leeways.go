@@ -19,6 +19,7 @@ const (
 	remainingLacksCost = "For a moment after a costly request was rejected, they may lack the tokens that its node " +
 		"had collected for it."
 	remainingIsNear = "Apart from that, they are within 5 % of the quota outside faults."
+	deadLeaseIsHeld = "A dead node's lease is free while the node runs again, or else after 25 s."
 	lostLeaseIsHeld = "If its disk is lost, the lease stays on record, and removing or replacing the node " +
 		"later blocks it for another 25 s."
 )
@@ -31,6 +32,11 @@ var leeways = []leeway{
 			"So does an upgrade in the second in which Redis takes over, or in which another node exits: "+
 				"the authority then waits up to 12 s for the missing process."),
 		func(x *exchange, b *bounds) { b.inFault = b.inFault || x.g.metTakeover },
+	},
+	{
+		excuse.Guide("a storm is a fault", "If a node, Redis or the network fails or is overloaded, sluice keeps "+
+			"serving, and can admit up to twice the quota."),
+		func(x *exchange, b *bounds) { b.inFault = b.inFault || x.g.inStorm() },
 	},
 
 	// Rejections below the quota.
@@ -63,8 +69,15 @@ var leeways = []leeway{
 		},
 	},
 	{
-		excuse.Rules("default: dead nodes hold their leases",
-			"A dead node's lease is free while the node runs again, or else after 25 s."),
+		excuse.Rules("default: the lease of a node that left in a storm", deadLeaseIsHeld, lossIsOverload),
+		func(x *exchange, b *bounds) {
+			if !x.g.strict {
+				b.least -= x.g.leftInStorm * x.g.oneLease(x.a)
+			}
+		},
+	},
+	{
+		excuse.Rules("default: dead nodes hold their leases", deadLeaseIsHeld),
 		func(x *exchange, b *bounds) {
 			if !x.g.strict && b.inFault {
 				b.least -= x.g.allLeases(x.a)
@@ -85,7 +98,7 @@ var leeways = []leeway{
 			"5 with 3 left. In an overload, other nodes may lack those 3 for a second."),
 		func(x *exchange, b *bounds) {
 			tooCostly := x.a.served+x.a.rejected.cost > x.allowance()
-			if x.g.is(LateMessages) && tooCostly && x.a.justRejected(x.r.At) {
+			if (x.g.is(LateMessages) || x.g.inStorm()) && tooCostly && x.a.justRejected(x.r.At) {
 				b.least = min(b.least, x.a.served)
 			}
 		},
@@ -146,6 +159,15 @@ var leeways = []leeway{
 		func(x *exchange, b *bounds) {
 			b.leastShown -= x.a.shifted
 			b.mostShown += x.a.shifted
+		},
+	},
+	{
+		excuse.Rules("Remaining: of a lower former limit",
+			"A node that still has a lower limit may also subtract the other nodes' leases."),
+		func(x *exchange, b *bounds) {
+			if x.r.Limit < x.now.Requests {
+				b.leastShown -= x.g.allLeases(x.a)
+			}
 		},
 	},
 	{
@@ -213,5 +235,6 @@ func (g *ledger) endsWithGathered(a *account) bool {
 	// A node returns them only once the authority grants, which it may not do until the cluster is at rest.
 	killedUnsettled := g.is(KillNode, LoseDisk) && len(g.hurried) > 0
 	returnIsLate := (ends && g.overloaded()) || killedUnsettled
-	return returnIsLate && a.justRejected(g.changedAt)
+	killedAtOnce := g.is(crashes...) && a.justRejected(g.lastAt)
+	return killedAtOnce || (returnIsLate && a.justRejected(g.changedAt))
 }

@@ -19,6 +19,8 @@ type Life struct {
 	OnlyCheap bool
 	// Thrifty says that each tenant sends only a few requests for each change, so that its allowance lasts for many.
 	Thrifty bool
+	// Stormy says that messages are slow or lost during each change, and that clients then retry at once.
+	Stormy bool
 	// Rest is the time without requests after each change that is not hurried.
 	Rest time.Duration
 }

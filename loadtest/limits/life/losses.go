@@ -27,6 +27,9 @@ const (
 	strictWritesOff = "In `strict`, unknown uses are *written off*: nobody gets these tokens for one window."
 	leaseWrittenOff = "That happens to the lease of a node that dies, or that is stopped or upgraded while the " +
 		"authority is overloaded."
+	lossIsOverload = "Lost messages and late replies of Redis have the same effects as an overload."
+	removalForgets = "In `available`, unknown uses are forgotten, including the last ones of a node that is removed or " +
+		"replaced during an overload."
 	powerCutWritesOff = "`strict` also writes off up to 1 %, or the whole leases if Redis has kept the counts or the " +
 		"nodes were ready for only a second."
 	leaverIsOnNoDisk = "The counts of a node that left in the last second may be on no other disk yet, and its lease " +
@@ -48,6 +51,11 @@ var losses = []loss{
 		Excuse:   excuse.Rules("strict: a stop in an overload", strictWritesOff, leaseWrittenOff),
 		atChange: func(g *ledger, _ *account) bool { return g.strict && g.stopsInOverload() },
 		effect:   writesOff, tokens: (*ledger).allLeases,
+	},
+	{
+		Excuse:   excuse.Rules("strict: a stop or an upgrade in a storm", strictWritesOff, leaseWrittenOff, lossIsOverload),
+		atChange: func(g *ledger, _ *account) bool { return g.strict && g.stoppingInStorm() > 0 && !g.stopsInOverload() },
+		effect:   writesOff, tokens: func(g *ledger, a *account) int64 { return g.oneLease(a) * g.stoppingInStorm() },
 	},
 	{
 		Excuse:   excuse.Rules("strict: a crash", strictWritesOff, leaseWrittenOff),
@@ -72,13 +80,17 @@ var losses = []loss{
 		effect:   writesOff, tokens: (*ledger).onePercent,
 	},
 	{
-		Excuse: excuse.Rules("default: a removal in an overload", "In `available`, unknown uses are forgotten, "+
-			"including the last ones of a node that is removed or replaced during an overload."),
+		Excuse: excuse.Rules("default: a removal in an overload", removalForgets),
 		atChange: func(g *ledger, _ *account) bool {
 			return !g.strict && g.is(RemoveNodes, ReplaceNodes) && g.stopsInOverload()
 		},
 		effect: forgets,
 		tokens: func(g *ledger, a *account) int64 { return g.onePercent(a) * int64(len(g.change.Nodes)) },
+	},
+	{
+		Excuse:   excuse.Rules("default: a removal in a storm", removalForgets, lossIsOverload),
+		atChange: func(g *ledger, _ *account) bool { return !g.strict && g.leavingInStorm() > 0 && !g.overloaded() },
+		effect:   forgets, tokens: func(g *ledger, a *account) int64 { return g.onePercent(a) * g.leavingInStorm() },
 	},
 	{
 		Excuse:   excuse.Rules("default: a crash", "its unreported requests are forgotten, about 1 % of a quota."),
@@ -152,3 +164,24 @@ func (g *ledger) mayBypassReserves(a *account) bool {
 
 // stopsInOverload reports whether nodes stop while their last messages may come too late.
 func (g *ledger) stopsInOverload() bool { return g.is(stops...) && g.overloaded() }
+
+// stoppingInStorm returns how many processes the change in progress stops or upgrades while the network is bad.
+func (g *ledger) stoppingInStorm() int64 {
+	switch {
+	case !g.stormy:
+		return 0
+	case g.is(RemoveNodes, ReplaceNodes, Upgrade, UpgradeAndDrain, KillDrained):
+		return int64(len(g.change.Nodes))
+	case g.is(RestartAll, RestartLoseDisk, RestartFlushed, ReplaceAll, AddRedis, RemoveRedis, MoveRedis):
+		return int64(g.nodes)
+	}
+	return 0
+}
+
+// leavingInStorm returns how many of those leave no journal behind.
+func (g *ledger) leavingInStorm() int64 {
+	if !g.is(RemoveNodes, ReplaceNodes) {
+		return 0
+	}
+	return g.stoppingInStorm()
+}

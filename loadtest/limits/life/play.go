@@ -69,6 +69,9 @@ const (
 	// thriftyPauses is the number of these pauses for each request in a thrifty life.
 	thriftyPauses = 8
 	settleWithin  = 3 * time.Minute
+	// redisProbation comes on top in a stormy life: Redis takes the quotas back "up to 5 minutes later if it has failed
+	// repeatedly".
+	redisProbation = 5 * time.Minute
 )
 
 type player struct {
@@ -181,6 +184,20 @@ func (p *player) send(q Request) (r Response, sent bool, err error) {
 	return r, true, p.ledger.judge(q, r)
 }
 
+// sendWithRetries is send. In a stormy life, the client repeats a request at once if the quota was unknown.
+func (p *player) sendWithRetries(q Request) error {
+	const retries = 5
+	r, _, err := p.send(q)
+	for range retries {
+		if !p.life.Stormy || err != nil || r.Status != Unknown {
+			break
+		}
+		p.Wait(time.Duration(p.rnd.IntN(20)) * time.Millisecond)
+		r, _, err = p.send(q)
+	}
+	return err
+}
+
 // change makes a change while requests go on.
 func (p *player) change(c Change) error {
 	if slices.Contains([]Kind{KillNode, KillDraining, LoseDisk, KillAll, ReplaceAll}, c.Kind) {
@@ -200,8 +217,7 @@ func (p *player) change(c Change) error {
 		if p.life.Thrifty && p.rnd.IntN(thriftyPauses) > 0 {
 			return nil
 		}
-		_, _, err := p.send(p.request(p.rnd.IntN(len(p.life.Tenants))))
-		return err
+		return p.sendWithRetries(p.request(p.rnd.IntN(len(p.life.Tenants))))
 	})
 	p.ledger.settle()
 	if p.life.Rest > 0 && !c.Hurried {
@@ -211,7 +227,11 @@ func (p *player) change(c Change) error {
 }
 
 func (p *player) awaitSettled(meanwhile func() error) error {
-	for range settleWithin / betweenRequests {
+	within := settleWithin
+	if p.life.Stormy {
+		within += redisProbation
+	}
+	for range within / betweenRequests {
 		settled, err := p.Settled()
 		if settled || err != nil {
 			return err
@@ -221,7 +241,7 @@ func (p *player) awaitSettled(meanwhile func() error) error {
 		}
 		p.Wait(betweenRequests)
 	}
-	return fmt.Errorf("the cluster has not settled after %v", settleWithin)
+	return fmt.Errorf("the cluster has not settled after %v", within)
 }
 
 // finish has every tenant use all that it has left, and looks at the invoices: first when a tenant with overage has been

@@ -15,6 +15,9 @@ var operations = []Kind{
 // farApart is longer than a node needs to give up on a dead one.
 const farApart = 30 * time.Second
 
+// shortRest is longer than the 2 s that a new authority needs to see that a dead node is back, and to free its lease.
+const shortRest = 3 * time.Second
+
 // Triples returns lives with every sequence of three operations: close together and far apart, with Redis and, unless an
 // operation needs it, without. The mode alternates, and an odd seed gives each life the other one.
 func Triples(seed uint64) (lives []Life) {
@@ -69,12 +72,29 @@ func (l *Life) fill(hurried bool, kinds ...Kind) bool {
 func Rough(seed uint64) Life {
 	l := Generate(seed)
 	l.Changes = nil
-	l.Rest = 3 * time.Second // a new authority needs 2 s to see that a dead node is back, and to free its lease
+	l.Rest = shortRest
 	simulated := append([]Kind{UpgradeAndDrain, KillDrained}, simulatedFaults...)
 	kinds := slices.Concat(planned, faults, simulated, simulated)
 	g := generator{rnd: rand.New(rand.NewPCG(seed, 68)), nodes: l.Nodes, redis: l.Redis}
 	for len(l.Changes) < 5 {
 		if c, possible := g.change(pick(g.rnd, kinds)); possible {
+			l.Changes = append(l.Changes, c)
+		}
+	}
+	return l
+}
+
+// Short returns a life with three changes and three tenants. It has more changes for its cost than the others.
+func Short(seed uint64) Life {
+	rnd := rand.New(rand.NewPCG(seed, 69))
+	l := Life{Seed: seed, Strict: rnd.IntN(3) > 0, Nodes: MinNodes + rnd.IntN(3), Redis: rnd.IntN(2) == 0, Rest: shortRest}
+	l.Tenants = []Tenant{
+		{Name: "hourly", Tier: "standard"}, {Name: "monthly", Tier: pick(rnd, monthly)}, {Name: "small", Tier: "small"},
+	}
+	kinds := slices.Concat(planned, []Kind{UpgradeAndDrain, KillNode, KillDraining, KillRedis, FlushRedis})
+	g := generator{rnd: rnd, nodes: l.Nodes, redis: l.Redis}
+	for len(l.Changes) < 3 {
+		if c, possible := g.change(pick(rnd, kinds)); possible {
 			l.Changes = append(l.Changes, c)
 		}
 	}
