@@ -69,6 +69,41 @@ func TestTheScriptIsTheTable(t *testing.T) {
 	}
 }
 
+// While their files differ, the nodes' takes have different ticks, and the script converts the log for each of them.
+func TestAlternatingTicksDelayNoUses(t *testing.T) {
+	long.Test(t)
+	ctx := context.Background()
+	server := redistest.Start(t)
+	old := take
+	take = atClock(script.Take)
+	t.Cleanup(func() { take = old })
+	c := New(conf.Redis{Addresses: []string{server.Address}, Timeout: conf.Duration(5 * time.Second)}, Options{})
+	defer c.Close()
+	connections(c).HSet(ctx, c.register(0), map[string]any{"epoch": 7, "open": 0, "since": 0, "quorate": 1 << 50})
+	const nowSec = 1_800_000_000
+	connections(c).RPush(ctx, "clock", nowSec, 3500)
+
+	limits := []lease.Limit{
+		{Tokens: 10, Window: time.Minute, Version: nowSec * 1000},
+		{Tokens: 10, Window: time.Hour, Version: nowSec*1000 - 1},
+	}
+	var reset time.Duration
+	for i := range 201 {
+		call := lease.Call{Kind: lease.CallTake, Key: lease.Key{1, 2}, Limit: limits[i%2], Take: core.Take{
+			From: 1 << 32, TermID: 7, Seq: uint64(i + 1), Want: core.ReportOnly,
+			Row: core.Row{Granted: 1, Used: 1}, Uses: []core.Uses{{N: 1}}, Complete: true,
+		}}
+		results, err := c.Execute(ctx, []lease.Call{call})
+		if err != nil {
+			t.Fatal(err)
+		}
+		reset = time.Duration(results[0].Reply.Reset) * call.Limit.Tick()
+	}
+	if reset <= time.Minute || reset > time.Minute+10*time.Millisecond {
+		t.Errorf("the use comes back after %v, want up to 10 ms more than a minute", reset)
+	}
+}
+
 type history struct {
 	t     *testing.T
 	seed  uint64

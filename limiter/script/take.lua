@@ -104,7 +104,7 @@ local function serve(bucket, term, me, arg)
     if old[1] ~= unit then -- a window of another length may have another tick
       local kept = {}
       for i = 1, #log, 2 do
-        local at = math.ceil(log[i] * old[1] / unit) + 1
+        local at = math.ceil(log[i] * old[1] / unit) -- no later, because takes with both ticks may alternate
         if #kept > 0 and kept[#kept - 1] >= at then kept[#kept] = kept[#kept] + log[i + 1]
         else kept[#kept + 1] = at; kept[#kept + 1] = log[i + 1] end
       end
