@@ -75,6 +75,9 @@ func (l *lease) changeLimit(now Instant, limit Limit) {
 	if l.share != nil {
 		was.rescale(now, limit, &l.share.Log)
 	}
+	if l.uncopied != nil {
+		l.uncopied.take.Uses = was.usesFor(limit, l.uncopied.take.Uses)
+	}
 }
 
 // resetAfter is the time until a use of this node leaves the window; 0: there is none.

@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"slices"
 	"time"
 	"unique"
 
@@ -102,4 +103,28 @@ func (l Limit) rescale(now Instant, to Limit, log interface {
 	Rescale(now, then core.Stamp, from, to int64)
 }) {
 	log.Rescale(l.Stamp(now), to.Stamp(now), int64(l.Tick()), int64(to.Tick()))
+}
+
+// usesFor converts the ages of uses from the ticks of l to those of another limit. No use becomes older. The ticks of a
+// take and of its table differ while the nodes have different windows.
+func (l Limit) usesFor(to Limit, uses []core.Uses) []core.Uses {
+	if l.Tick() == to.Tick() {
+		return uses
+	}
+	uses = slices.Clone(uses)
+	for i := range uses {
+		uses[i].Age = core.Stamp(min(l.duration(uses[i].Age)/to.Tick(), 1<<30))
+	}
+	return uses
+}
+
+// replyFor converts the times of a reply from the ticks of l to those of another limit. No time becomes 0.
+func (l Limit) replyFor(to Limit, r core.Reply) core.Reply {
+	convert := func(n core.Stamp) core.Stamp {
+		return core.Stamp(min(core.CeilDiv(int64(l.duration(n)), int64(to.Tick())), 1<<30))
+	}
+	if l.Tick() != to.Tick() {
+		r.Wait, r.Reset = convert(r.Wait), convert(r.Reset)
+	}
+	return r
 }

@@ -45,15 +45,18 @@ func (o *owner) serve(now Instant, from Member, takes []Item) {
 			closedFor = 0
 		}
 		t := o.tables.of(now, it.Key, it.Limit)
-		r, ok := o.grant(now, t, it.Take, closedFor)
+		take := it.Take
+		take.Uses = it.Limit.usesFor(t.limit(), take.Uses)
+		r, ok := o.grant(now, t, take, closedFor)
 		if !ok {
 			continue
 		}
+		r = t.limit().replyFor(it.Limit, r)
 		if replica == 0 || r.Verdict > core.Closed {
 			replies = append(replies, Item{Key: it.Key, Reply: r})
 			continue
 		}
-		c := Item{Key: it.Key, Limit: t.limit(), Take: it.Take, Reply: r}
+		c := Item{Key: it.Key, Limit: t.limit(), Take: take, Reply: r}
 		if o.o.Available {
 			tick, limit := t.at(now)
 			c.Take = t.TakeOf(tick, limit, it.Take.From) // an earlier copy may have got lost
@@ -215,14 +218,10 @@ func (t *tables) of(now Instant, key Key, limit Limit) *keyTable {
 // merge adds what the rows of an item know to the table of its key.
 func (t *tables) merge(now Instant, it Item) {
 	k := t.of(now, it.Key, it.Limit)
-	if from, to := it.Limit.Tick(), k.limit().Tick(); from != to {
+	if it.Limit.Tick() != k.limit().Tick() {
 		it.Rows = slices.Clone(it.Rows)
 		for i := range it.Rows {
-			uses := slices.Clone(it.Rows[i].Uses)
-			for j := range uses {
-				uses[j].Age = core.Stamp(min(time.Duration(uses[j].Age)*from/to, 1<<30))
-			}
-			it.Rows[i].Uses = uses
+			it.Rows[i].Uses = it.Limit.usesFor(k.limit(), it.Rows[i].Uses)
 		}
 	}
 	tick, limit := k.at(now)
@@ -233,6 +232,7 @@ func (t *tables) merge(now Instant, it Item) {
 func (t *tables) learn(now Instant, it Item) {
 	it.Take.Row.Granted = max(it.Take.Row.Granted, it.Reply.Granted)
 	k := t.of(now, it.Key, it.Limit)
+	it.Take.Uses = it.Limit.usesFor(k.limit(), it.Take.Uses)
 	tick, limit := k.at(now)
 	k.Learn(tick, limit, it.Take, core.MaxRuns)
 }
