@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"sluice/limiter/lease"
@@ -15,6 +16,34 @@ func (n *node) save(all bool) {
 			return
 		}
 	}
+}
+
+// checkpoint begins a new segment of the journal while the node runs, like limiter/journal. The parts of the checkpoint
+// are written so far apart, between the node's other records. The last one removes the earlier segments.
+func (n *node) checkpoint(apart time.Duration) {
+	if !n.w.Disks || !n.alive || n.checkpointing == n.node {
+		return
+	}
+	process, begins := n.node, len(n.disk)
+	n.checkpointing = process
+	var at lease.Checkpoint
+	var writePart func()
+	writePart = func() {
+		if !n.alive || n.node != process {
+			return
+		}
+		last := false
+		if !n.paused {
+			n.disk, last = process.AppendCheckpoint(n.disk, n.clock(), &at)
+		}
+		if !last {
+			n.w.after(apart, writePart)
+			return
+		}
+		n.disk = slices.Clone(n.disk[begins:])
+		n.checkpointing = nil
+	}
+	writePart()
 }
 
 // load reads the disk into a new process, which replaces it by a checkpoint.

@@ -130,7 +130,7 @@ func (n *node) call(node *lease.Node, server *redis, calls []lease.Call) {
 	}
 	there := w.Distance/2 + 150*time.Microsecond + time.Duration(w.rnd.ExpFloat64()*float64(100*time.Microsecond))
 	var results []lease.Result
-	done := false
+	done, stalled := false, false
 	finish := func(err error) {
 		if !done && slices.Contains(n.predecessors, node) {
 			done = true
@@ -156,14 +156,23 @@ func (n *node) call(node *lease.Node, server *redis, calls []lease.Call) {
 			return
 		}
 		w.after(there+w.around(w.late/8), func() { // some replies miss the timeout
-			if server.up && !n.noRedis {
+			switch {
+			case !server.up || n.noRedis:
+			case n.stall > 0 && !done:
+				stalled = true
+				w.after(n.stall, func() {
+					finish(nil)
+					stalled = false
+				})
+				n.stall = 0
+			default:
 				finish(nil)
 			}
 		})
 	})
 	var timeout func()
 	timeout = func() {
-		if n.paused && n.alive && n.node == node {
+		if (n.paused || stalled) && n.alive && n.node == node {
 			w.after(50*time.Millisecond, timeout)
 			return
 		}

@@ -161,20 +161,40 @@ func (r *redis) take(c *lease.Call) (out lease.Result) {
 		g = &core.Table{}
 		r.buckets[c.Key] = g
 	}
-	if c.Limit.Version >= r.limits[c.Key].Version {
-		r.limits[c.Key] = c.Limit
-	}
+	limit := r.setLimit(c.Key, c.Limit)
 	g.TermID, g.Lenient = r.termID, c.Lenient
 	g.Closed = 0
 	if wait := max(r.open-ms, 100); ms < r.open || ms >= r.quorate {
-		g.Closed = core.Stamp(math.Ceil(float64(wait) * 1e6 / float64(c.Limit.Tick())))
+		g.Closed = core.Stamp(math.Ceil(float64(wait) * 1e6 / float64(limit.Tick())))
 	}
 	g.Dead = func(id core.Incarnation) bool { return r.dead(id, c) }
-	l := limitOf(r.limits[c.Key])
-	reply, ok := g.Serve(c.Limit.Stamp(now), l, c.Take, core.MaxRuns)
+	take := c.Take
+	take.Uses = slices.Clone(take.Uses)
+	for i, u := range take.Uses {
+		take.Uses[i].Age = core.Stamp(time.Duration(u.Age) * c.Limit.Tick() / limit.Tick())
+	}
+	reply, ok := g.Serve(limit.Stamp(now), limitOf(limit, now), take, core.MaxRuns)
+	for _, ticks := range []*core.Stamp{&reply.Wait, &reply.Reset} {
+		*ticks = core.Stamp(core.CeilDiv(int64(*ticks)*int64(limit.Tick()), int64(c.Limit.Tick())))
+	}
 	reply.Held, reply.WrittenOff = g.Totals()
 	out.Reply, out.Old = reply, !ok
 	return out
+}
+
+// setLimit gives a key's table the limit of a call, unless it has a newer one. It returns the limit that applies, in
+// whose ticks the table is.
+func (r *redis) setLimit(k lease.Key, limit lease.Limit) lease.Limit {
+	was, known := r.limits[k]
+	if limit.Version < was.Version {
+		return was
+	}
+	if known && was.Tick() != limit.Tick() {
+		now := r.clock()
+		r.buckets[k].Rescale(was.Stamp(now), limit.Stamp(now), int64(was.Tick()), int64(limit.Tick()))
+	}
+	r.limits[k] = limit
+	return limit
 }
 
 // dead reports whether the tokens that an incarnation holds of a call's key may be reclaimed or written off.
@@ -196,7 +216,7 @@ func (r *redis) stored(k lease.Key) (t lease.StoredTable, found bool) {
 	}
 	now := limit.Stamp(r.clock())
 	age := func(at core.Stamp) time.Duration { return time.Duration(max(0, int32(now-at))) * limit.Tick() }
-	g.Expire(now, limitOf(limit))
+	g.Expire(now, limitOf(limit, r.clock()))
 	t = lease.StoredTable{Key: k, Limit: limit, Held: g.Held, Used: g.Log.Used()}
 	state := g.State()
 	for _, run := range state.Log {
@@ -225,6 +245,14 @@ func (n *node) restore() {
 	}
 }
 
-func limitOf(l lease.Limit) core.Limit {
-	return core.Limit{Tokens: l.Tokens, Span: core.Stamp(l.Window / l.Tick()), Recent: core.Stamp(60e9 / int64(l.Tick()))}
+// limitOf returns a limit in ticks, as take.lua computes it.
+func limitOf(l lease.Limit, now lease.Instant) core.Limit {
+	tick := int64(l.Tick())
+	c := core.Limit{Tokens: l.Tokens, Span: core.Stamp(int64(l.Window) / tick), Recent: core.Stamp(60e9 / tick)}
+	if l.Fixed {
+		beganNS := now.MonoNS - now.UnixNS%int64(l.Window)
+		c.Span = l.Stamp(now) - core.Stamp(beganNS/tick)
+		c.Ends = core.Stamp(core.CeilDiv(beganNS+int64(l.Window), tick)) - l.Stamp(now)
+	}
+	return c
 }

@@ -83,6 +83,9 @@ type node struct {
 
 	predecessors []*lease.Node // that still drain after an upgrade
 
+	checkpointing *lease.Node   // the process that is writing a checkpoint
+	stall         time.Duration // how long the next reply of Redis waits for a processor
+
 	disk       []byte
 	server     *redis // of this process; nil: none
 	configured *redis // of the next process

@@ -78,6 +78,39 @@ func (n *node) upgradeAndDrain(drain time.Duration) {
 	})
 }
 
+// failUpgrade begins an upgrade whose successor fails after a time, like limiter.Handover.Resume. Until then, the node
+// has no ticks and ignores messages, but still calls Redis. It then goes on, and begins a new segment of its journal.
+func (n *node) failUpgrade(after time.Duration) {
+	if !n.alive || n.paused || n.held || n.announced {
+		return
+	}
+	w, process := n.w, n.node
+	ended := func() bool { return !n.alive || n.node != process }
+	n.held = true
+	process.Leave(n.clock())
+	n.flush()
+	resume := func() {
+		if ended() {
+			return
+		}
+		n.predecessors = slices.DeleteFunc(n.predecessors, func(p *lease.Node) bool { return p == process })
+		n.held, n.paused = false, false
+		process.Stay()
+		n.flush()
+		n.checkpoint(time.Millisecond)
+	}
+	w.after(time.Duration(w.rnd.Int64N(int64(40*time.Millisecond))), func() {
+		if ended() {
+			return
+		}
+		process.ExportState(n.clock(), func([]byte) {})
+		n.save(true)
+		n.paused = true
+		n.drainBeside(process, n.server, after)
+		w.after(after, resume)
+	})
+}
+
 // drainBeside lets a process go on beside its successor. It has no ticks and no gossip, but it still calls Redis: with
 // beats until the successor runs, and with its last takes.
 func (n *node) drainBeside(old *lease.Node, server *redis, d time.Duration) {

@@ -1,0 +1,209 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"sluice/internal/testkit/long"
+	"sluice/limiter/lease"
+)
+
+const interruptionsShare = 0.04
+
+// Nodes write checkpoints and give up upgrades, which costs no quota. Meanwhile there is one fault: processes crash and
+// load their journals, or a machine stands still.
+func TestInterruptionsKeepTheLimit(t *testing.T) {
+	long.Test(t)
+	for seed := range seeds(t, 2*len(interruptions), interruptionsShare) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			if err := playInterruptions(seed); err != nil {
+				t.Errorf("%s: %v", interruptionOf(seed).name, err)
+			}
+		})
+	}
+}
+
+// interruption is the fault of a run. It returns when the fault is over.
+type interruption struct {
+	name      string
+	window    time.Duration
+	withRedis float64 // share of the runs
+	play      func(*tenants)
+}
+
+var interruptions = []interruption{
+	{"no fault", time.Hour, 0.5, func(*tenants) {}},
+	{"all nodes crash", time.Hour, 0.5, (*tenants).crashAll},
+	{"one node crashes", time.Hour, 0.5, (*tenants).crashOne},
+	{"a successor hangs", time.Hour, 0.5, (*tenants).hangSuccessor},
+	{"machines are suspended", 20 * time.Second, 0.8, (*tenants).suspend},
+	{"a reply of Redis is late", time.Hour, 1, (*tenants).stallReply},
+}
+
+func interruptionOf(seed uint64) interruption { return interruptions[seed%uint64(len(interruptions))] }
+
+// busyFor is the time in which a tenant with a load of 1 uses its quota, unless its window is shorter.
+const busyFor = time.Minute
+
+func playInterruptions(seed uint64) error {
+	fault := interruptionOf(seed)
+	c := drawTenants(seed, fault.withRedis)
+	defer c.close()
+	for range 4 {
+		t := c.add(lease.Limit{Tokens: pick[int64](c.dice, 60, 450, 1000), Window: fault.window})
+		t.load = pick(c.dice, 0.3, 0.6, 1.5)
+		c.keepSending(t, busyFor)
+		if c.dice.IntN(2) == 0 { // then only a checkpoint has its last uses
+			c.after(c.between(5*time.Second, 15*time.Second), func() { t.load = 0 })
+		}
+	}
+	judged := slices.Clone(c.all)
+	if c.dice.IntN(3) == 0 {
+		c.addCrowd()
+	}
+	c.wait(c.between(5*time.Second, 20*time.Second))
+	for range c.dice.IntN(3) {
+		c.giveUpUpgrade(c.anyNode())
+	}
+	for _, n := range c.nodes {
+		c.after(c.between(0, time.Second), func() { n.checkpoint(c.between(time.Millisecond, 400*time.Millisecond)) })
+	}
+	c.wait(c.between(0, 3*time.Second))
+	fault.play(c)
+
+	c.clearUp()
+	c.wait(recoversWithin)
+	for _, t := range judged {
+		t.load = 0
+	}
+	if fault.window < time.Hour {
+		c.wait(fault.window)
+	}
+	for _, t := range judged {
+		for range t.newest().Tokens * 11 / 10 {
+			c.ask(t, c.anyNode())
+			c.wait(2 * time.Millisecond)
+		}
+	}
+	c.wait(time.Second)
+	return c.Err
+}
+
+// addCrowd adds so many tenants that a checkpoint has several parts.
+func (c *tenants) addCrowd() {
+	for range 700 {
+		t := c.add(lease.Limit{Tokens: 10, Window: time.Hour})
+		for _, n := range c.nodes {
+			c.after(c.between(0, 4*time.Second), func() { c.ask(t, n) })
+		}
+	}
+}
+
+// giveUpUpgrade lets a successor fail at once. The node must then serve from leases again: by the manual, a request of
+// a large quota waits only if it is the tenant's first at that node.
+func (c *tenants) giveUpUpgrade(n *node) {
+	n.failUpgrade(c.between(20*time.Millisecond, 200*time.Millisecond))
+	c.wait(time.Second)
+	t := c.add(lease.Limit{Tokens: 10_000, Window: time.Hour})
+	for i := range 5 {
+		if waits := c.ask(t, n); waits && i > 0 && !c.stormy {
+			c.fail(t, "request %d waits at node %d, which has given up an upgrade", i+1, n.id)
+		}
+		c.wait(200 * time.Millisecond)
+	}
+}
+
+// during plays a fault.
+func (c *tenants) during(play func()) {
+	c.faulty = true
+	play()
+	c.faulty, c.faultEndsNS = false, c.now
+}
+
+// crash kills nodes, and starts them again with their disks.
+func (c *tenants) crash(nodes ...*node) {
+	c.forgetful++
+	for _, t := range c.all {
+		t.lastUses += t.admittedSince(c.now - int64(40*time.Millisecond))
+	}
+	for _, n := range nodes {
+		c.restarts++
+		c.deadLeases++
+		n.end()
+	}
+	c.wait(c.between(0, 8*time.Second))
+	for _, n := range nodes {
+		c.after(c.between(0, time.Second), n.boot)
+	}
+	c.wait(time.Second)
+}
+
+// crashAll is a power cut, in which Redis may lose its data, too. No node is ready until the counts are back, so none
+// serves its share.
+func (c *tenants) crashAll() {
+	c.during(func() {
+		if c.dice.IntN(2) == 0 {
+			c.redis.forget()
+		}
+		c.crash(c.nodes...)
+	})
+}
+
+func (c *tenants) crashOne() {
+	c.mayShare = true
+	c.during(func() { c.crash(c.anyNode()) })
+}
+
+// hangSuccessor gives up an upgrade so late that the node may have fenced itself, and the others have dropped it.
+func (c *tenants) hangSuccessor() {
+	c.mayShare = true
+	c.during(func() {
+		hangs := c.between(time.Second, 40*time.Second)
+		c.anyNode().failUpgrade(hangs)
+		c.wait(hangs + time.Second)
+	})
+}
+
+// suspend stops a machine until its tokens may have been reclaimed. It gets requests before its timers have run. The
+// other machines may stand still just then, so that Redis replies to its takes without a majority.
+func (c *tenants) suspend() {
+	c.mayShare = true
+	c.during(func() {
+		first := c.anyNode()
+		first.paused = true
+		for _, t := range c.all[:2] {
+			t.load *= 4 // so the tokens of the sleeping node are wanted
+		}
+		c.wait(pick[time.Duration](c.dice, 5, 15, 30, 60, 70, 80) * time.Second)
+		if c.dice.IntN(3) > 0 {
+			for _, n := range c.nodes {
+				n.paused = true
+			}
+			c.wait(c.between(2*time.Second, 5*time.Second))
+		}
+		first.paused = false
+		c.add(c.all[0].newest().Limit)
+		for _, t := range slices.Backward(c.all) {
+			c.ask(t, first)
+		}
+		c.wait(c.between(0, 2*time.Second))
+		for _, n := range c.nodes {
+			n.paused = false
+		}
+	})
+}
+
+// stallReply keeps a reply of Redis from a node for seconds. Redis loses its data meanwhile, so a new term begins.
+func (c *tenants) stallReply() {
+	c.mayShare = true
+	c.during(func() {
+		n, stall := c.anyNode(), c.between(time.Second, 15*time.Second)
+		n.stall = stall
+		c.ask(c.add(c.all[0].newest().Limit), n)
+		c.wait(c.between(0, time.Second))
+		c.redis.forget()
+		c.wait(stall)
+	})
+}

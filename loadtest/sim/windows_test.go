@@ -1,0 +1,121 @@
+package sim
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"sluice/internal/testkit/long"
+	"sluice/limiter/lease"
+)
+
+const windowsShare = 0.04
+
+// Limits change their size, their window and its kind, while takes are in flight and other nodes have the former limit.
+func TestChangedWindowsKeepTheLimit(t *testing.T) {
+	long.Test(t)
+	for seed := range seeds(t, 10, windowsShare) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			if err := playWindows(seed); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+// One node's file has a window whose stamps have other ticks. The owners must convert what the other nodes report.
+func TestNodesWithDifferentWindowsShareOneCount(t *testing.T) {
+	long.Test(t)
+	for _, windows := range [][2]time.Duration{{time.Minute, longestWindow}, {longestWindow, 30 * time.Second}} {
+		t.Run(fmt.Sprint(windows), func(t *testing.T) {
+			c := startTenants(Options{Nodes: 3})
+			defer c.close()
+			edited := uint64(c.redis.clock().UnixNS / 1e6)
+			for range 2 {
+				x := c.add(lease.Limit{Tokens: 1000, Window: windows[0]})
+				c.change(x, lease.Limit{Tokens: 1000, Window: windows[1], Version: edited}, time.Hour)
+				x.load = 1.5
+				c.keepSending(x, longestWindow)
+			}
+			c.wait(200 * time.Second)
+			if c.Err != nil {
+				t.Error(c.Err)
+			}
+		})
+	}
+}
+
+// longestWindow is above 100 s, from where on stamps have longer ticks.
+const longestWindow = 140 * time.Second
+
+func playWindows(seed uint64) error {
+	const changing = 120 * time.Second
+	c := drawTenants(seed, 0.4)
+	defer c.close()
+	for range 6 {
+		t := c.add(c.anyLimit())
+		t.load = pick(c.dice, 0.7, 1.2, 2)
+		c.keepSending(t, longestWindow)
+		for range c.dice.IntN(4) {
+			c.after(c.between(0, changing), func() { c.changeLimit(t) })
+		}
+	}
+	for range c.dice.IntN(3) {
+		c.after(c.between(0, changing), func() { c.upgradeNode(c.anyNode()) })
+	}
+	c.wait(changing)
+	if c.stormy {
+		c.clearUp()
+		c.wait(recoversWithin)
+	}
+	c.wait(longestWindow + 20*time.Second)
+	return c.Err
+}
+
+// anyLimit returns a limit of up to eight requests a second, or of so many that leases stand.
+func (c *tenants) anyLimit() lease.Limit {
+	window := pick(c.dice, 10*time.Second, 30*time.Second, time.Minute, 100*time.Second, longestWindow)
+	tokens := int64(window.Seconds() * (0.5 + 7.5*c.dice.Float64()))
+	if window >= 30*time.Second && c.dice.IntN(2) == 0 {
+		tokens = 400 + c.dice.Int64N(600)
+	}
+	return lease.Limit{Tokens: tokens, Window: window, Fixed: c.dice.IntN(3) == 0}
+}
+
+// changeLimit changes a tenant's limit by an edit of the files, or by another tier in its tokens.
+func (c *tenants) changeLimit(t *tenant) {
+	was, limit := t.newest().Limit, c.anyLimit()
+	switch c.dice.IntN(4) {
+	case 0:
+		limit.Window, limit.Fixed = was.Window, was.Fixed
+		limit.Tokens = max(5, min(was.Tokens*pick[int64](c.dice, 1, 2, 6, 8)/4, 2000))
+	case 1:
+		limit.Window, limit.Tokens, limit.Fixed = was.Window, was.Tokens, !was.Fixed
+	}
+	limit.Version = was.Version
+	lag := databaseLag
+	if byFile := c.dice.IntN(3) > 0; byFile {
+		limit.Version = uint64(c.redis.clock().UnixNS / 1e6)
+		lag = pick(c.dice, 0, 5*time.Second, time.Hour, time.Hour)
+	}
+	for _, n := range c.nodes { // these takes are in flight at the change
+		c.ask(t, n)
+	}
+	first := c.change(t, limit, lag)
+	for range 3 {
+		c.ask(t, first)
+	}
+	if dropped := limit.Window + time.Minute; dropped < was.Window && c.dice.IntN(2) == 0 {
+		// By the shorter window, the authority drops rows whose nodes still have uses in the longer one.
+		t.quietNS = c.now + int64(c.between(dropped, was.Window))
+	}
+}
+
+// upgradeNode replaces a node's process. Outside a fault, that costs no quota.
+func (c *tenants) upgradeNode(n *node) {
+	c.restarts++
+	if c.faultSince(c.now) {
+		c.deadLeases++
+	}
+	n.upgrade()
+}
