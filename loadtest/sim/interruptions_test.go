@@ -2,7 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -52,14 +51,13 @@ func playInterruptions(seed uint64) error {
 	c := drawTenants(seed, fault.withRedis)
 	defer c.close()
 	for range 4 {
-		t := c.add(lease.Limit{Tokens: pick[int64](c.dice, 60, 450, 1000), Window: fault.window})
+		t := c.addProbed(fault.window)
 		t.load = pick(c.dice, 0.3, 0.6, 1.5)
 		c.keepSending(t, busyFor)
 		if c.dice.IntN(2) == 0 { // then only a checkpoint has its last uses
 			c.after(c.between(5*time.Second, 15*time.Second), func() { t.load = 0 })
 		}
 	}
-	judged := slices.Clone(c.all)
 	if c.dice.IntN(3) == 0 {
 		c.addCrowd()
 	}
@@ -75,13 +73,13 @@ func playInterruptions(seed uint64) error {
 
 	c.clearUp()
 	c.wait(recoversWithin)
-	for _, t := range judged {
+	for _, t := range c.probed {
 		t.load = 0
 	}
 	if fault.window < time.Hour {
 		c.wait(fault.window)
 	}
-	for _, t := range judged {
+	for _, t := range c.probed {
 		for range t.newest().Tokens * 11 / 10 {
 			c.ask(t, c.anyNode())
 			c.wait(2 * time.Millisecond)
@@ -89,6 +87,13 @@ func playInterruptions(seed uint64) error {
 	}
 	c.wait(time.Second)
 	return c.Err
+}
+
+// addProbed adds a tenant that asks for more than its quota at the end.
+func (c *tenants) addProbed(window time.Duration) *tenant {
+	t := c.add(lease.Limit{Tokens: pick[int64](c.dice, 60, 450, 1000), Window: window})
+	c.probed = append(c.probed, t)
+	return t
 }
 
 // addCrowd adds so many tenants that a checkpoint has several parts.
@@ -130,7 +135,6 @@ func (c *tenants) crash(nodes ...*node) {
 	}
 	for _, n := range nodes {
 		c.restarts++
-		c.deadLeases++
 		n.end()
 	}
 	c.wait(c.between(0, 8*time.Second))
@@ -147,12 +151,18 @@ func (c *tenants) crashAll() {
 		if c.dice.IntN(2) == 0 {
 			c.redis.forget()
 		}
+		if c.Redis || c.stormy {
+			c.deadLeases += int64(c.Nodes)
+		} else {
+			c.powerCuts++
+		}
 		c.crash(c.nodes...)
 	})
 }
 
 func (c *tenants) crashOne() {
 	c.mayShare = true
+	c.deadLeases++
 	c.during(func() { c.crash(c.anyNode()) })
 }
 
@@ -173,7 +183,7 @@ func (c *tenants) suspend() {
 	c.during(func() {
 		first := c.anyNode()
 		first.paused = true
-		for _, t := range c.all[:2] {
+		for _, t := range c.probed[:2] {
 			t.load *= 4 // so the tokens of the sleeping node are wanted
 		}
 		c.wait(pick[time.Duration](c.dice, 5, 15, 30, 60, 70, 80) * time.Second)
@@ -184,8 +194,8 @@ func (c *tenants) suspend() {
 			c.wait(c.between(2*time.Second, 5*time.Second))
 		}
 		first.paused = false
-		c.add(c.all[0].newest().Limit)
-		for _, t := range slices.Backward(c.all) {
+		c.addProbed(c.probed[0].newest().Window) // its first take is in flight when the node notices its fence
+		for _, t := range c.probed {
 			c.ask(t, first)
 		}
 		c.wait(c.between(0, 2*time.Second))
@@ -201,7 +211,7 @@ func (c *tenants) stallReply() {
 	c.during(func() {
 		n, stall := c.anyNode(), c.between(time.Second, 15*time.Second)
 		n.stall = stall
-		c.ask(c.add(c.all[0].newest().Limit), n)
+		c.ask(c.addProbed(time.Hour), n)
 		c.wait(c.between(0, time.Second))
 		c.redis.forget()
 		c.wait(stall)

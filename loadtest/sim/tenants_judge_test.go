@@ -26,7 +26,8 @@ var tenantExcuses = excuse.NewTally("the judge of changed limits and interruptio
 		"When all nodes are killed, they forget up to 1 % of a quota, plus the uses of the last 40 ms"),
 	excuse.Rules("strict: a dead node's lease is written off", "That happens to the lease of a node that dies, or that "+
 		"is stopped or upgraded while the authority is overloaded.",
-		"`strict` also writes off up to 1 %, or the whole leases if Redis has kept the counts"),
+		"`strict` also writes off up to 1 %, or the whole leases if Redis has kept the counts",
+		"It also writes off the whole leases if the first node that starts finds an empty Redis."),
 	excuse.Rules("a group of uses comes back with its last", "A group's quota comes back with its last request, so a "+
 		"caller near or above its limit gets slightly less"),
 	excuse.Guide("default: twice the limit in a fault", faultBound),
@@ -171,7 +172,7 @@ func (c *tenants) judgeRejection(t *tenant, n *node, own *edition, sentNS int64)
 		}
 		used := t.admittedSince(beginsNS)
 		if granted.Has(leaseWrittenOff) && !c.Available {
-			used += c.deadLeases * leaseOf(e.Tokens)
+			used += c.deadLeases*leaseOf(e.Tokens) + c.powerCuts*((e.Tokens+99)/100)
 		}
 		return used >= e.Tokens
 	}

@@ -14,8 +14,9 @@ import (
 // tenants_judge_test.go.
 type tenants struct {
 	*Simulation
-	dice *rand.Rand // of the generator, so that the network's draws do not change its plan
-	all  []*tenant
+	dice   *rand.Rand // of the generator, so that the network's draws do not change its plan
+	all    []*tenant
+	probed []*tenant // see addProbed
 
 	stormy      bool  // messages are lost or late
 	faulty      bool  // a fault is going on
@@ -23,6 +24,7 @@ type tenants struct {
 	mayShare    bool  // in it, nodes may have served their own shares
 	restarts    int64 // of processes
 	deadLeases  int64 // how many processes have ended without returning their leases
+	powerCuts   int64 // how many crashes of all nodes may each have written off 1 % of a quota
 	forgetful   int64 // how many crashes may each have forgotten 1 % of a quota
 
 	needs *excuse.Run

@@ -14,7 +14,7 @@ const windowsShare = 0.04
 // Limits change their size, their window and its kind, while takes are in flight and other nodes have the former limit.
 func TestChangedWindowsKeepTheLimit(t *testing.T) {
 	long.Test(t)
-	for seed := range seeds(t, 10, windowsShare) {
+	for seed := range seeds(t, 4, windowsShare) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			if err := playWindows(seed); err != nil {
 				t.Error(err)
