@@ -1,22 +1,25 @@
 package sim
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
 	"sluice/loadtest/limits/life"
 )
 
-func TestAStopOutlastsOneTimeoutOfRedis(t *testing.T) {
-	eachDeploy(t, 1, 3, func(d *deploy) {
-		served := d.ask(5, d.old)
-		n := d.old[0]
-		n.noRedis = true
-		d.after(10*time.Millisecond, func() { n.noRedis = false })
-		n.leave()
-		d.wait(3 * time.Second)
-		d.want("after the stop", d.ask(deployLimit, d.stay), deployLimit-served)
-	})
+func TestAStopOutlastsTimeoutsOfRedis(t *testing.T) {
+	for _, away := range []time.Duration{10 * time.Millisecond, 1200 * time.Millisecond} {
+		eachDeploy(t, 1, 3, func(d *deploy) {
+			served := d.ask(5, d.old)
+			n := d.old[0]
+			n.noRedis = true
+			d.after(away, func() { n.noRedis = false })
+			n.leave()
+			d.wait(4 * time.Second)
+			d.want(fmt.Sprint("Redis is away for ", away), d.ask(deployLimit, d.stay), deployLimit-served)
+		})
+	}
 }
 
 // A tenant spends much at one node, and then nothing. No later gossip would replace the lost one.
