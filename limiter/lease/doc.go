@@ -105,6 +105,10 @@
 // A voter that has left may come back under its name and meet only nodes that have not heard that it left.
 // With them it may form a majority, while the other nodes form one without it.
 //
+// The voters are not on disk. Nodes that start and reach none that knows the term begin one of their own, as soon as
+// they are a majority of [Options].Nodes. New nodes also stand in for voters that have been silent for ten minutes. So
+// the smaller side of a partition may get an authority of its own if a node restarts or joins there, in both modes.
+//
 // Uses may be forgotten when more than one node, or a node and Redis, fail within a window. No code should prevent that.
 // A Redis with old data is noticed only by a heartbeat that it lacks, and grants until then. docs/internals/limits.md
 // has all exceptions to the promise, and loadtest/sim checks it.

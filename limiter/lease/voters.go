@@ -12,7 +12,7 @@ import (
 // on is valid. A silent node may only be cut off, and may follow another authority. In the strict mode it
 // loses its vote after goneAfter, and only if as many nodes as were a majority are in touch. In the available
 // mode any half of the cluster goes on at once. There are at most two halves, so authorities grant at most
-// twice the limit.
+// twice the limit. A node that starts knows no voters until a peer tells it: see "What is not covered" in doc.go.
 //
 // A node that drains announces that it leaves, and has no vote from then on. Earlier versions count on its vote until
 // it is silent. So it still votes, but only in touch with a majority of the others, which cannot go on elsewhere then.
