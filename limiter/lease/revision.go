@@ -3,9 +3,9 @@ package lease
 import "slices"
 
 // While Redis is the authority, a change of voters keeps the term's ID, because a new ID would make all nodes present
-// their leases again. So each list of voters has a number, its revision, and the greater one applies. Pings tell it, and
-// a node sends its term to a peer that is behind. That repairs a lost announcement. A node that was cut off has a lower
-// revision than the nodes that went on, so they ignore its voters, and it proposes nothing until it has theirs.
+// their leases again. So each list of voters has a number, its revision, and the greater one applies. Pings tell it,
+// and a node sends its term to a peer that is behind. That repairs a lost announcement. A node that was cut off has a
+// lower revision than the nodes that went on, so they ignore its voters, and it proposes nothing until it has theirs.
 //
 // Versions up to 0.10.0 know no revisions, and cannot read a message that has one. Their changes apply as they arrive,
 // and each receiver gives them a revision of its own. They get each change once, and no repetition, because they

@@ -88,7 +88,8 @@ func (m *Message) Append(b []byte) []byte {
 		fields.Flag(m.Extended)*flagExtended | fields.Flag(m.Witnessed)*flagWitnessed |
 		fields.Flag(m.KnowsTallies)*flagTallies | fields.Flag(m.KnowsStatus)*flagStatus | fields.Flag(m.All)*flagAll
 	if m.Kind == MsgTerm {
-		flags = fields.Flag(m.Term.Witnessed)*flagWitnessed | fields.Flag(m.Term.CompleteWitnessed)*flagCompleteWitnessed |
+		flags = fields.Flag(m.Term.Witnessed)*flagWitnessed |
+			fields.Flag(m.Term.CompleteWitnessed)*flagCompleteWitnessed |
 			fields.Flag(m.KnowsRevisions)*flagKnowsRevisions | fields.Flag(m.Term.Revision != 0)*flagHasRevision
 	}
 	b = append(b, wireVersion, byte(m.Kind), flags)

@@ -23,6 +23,10 @@ var (
 		"So a fault of some seconds admits at most about 1.2 times a quota."))
 	strictOutage = excuse.NewTally("tests of recovery", excuse.Rules("strict: rejections just after a fault",
 		"In `strict`, a node rejects requests once its lease is empty."))
+	majorityGone = excuse.NewTally("tests of splits", excuse.Excuse{
+		Name: "new nodes replace a majority after ten minutes", Page: "guides/cluster.md", Sentences: []string{
+			"With `strict`, they restore the majority ten minutes after the last crash.",
+		}})
 	remainingIsOff = excuse.NewTally("tests of a day", excuse.Rules("Remaining is approximate",
 		"They may lag by a second, or three during a change, and count up to 1 % of the quota "+
 			"twice for each other node.",
@@ -33,7 +37,7 @@ var (
 
 var tallies = []*excuse.Tally{
 	life.Excuses, excuses, deadLeases, costsInFlight, briefFault, strictOutage, remainingIsOff, distantReplies,
-	tenantExcuses,
+	tenantExcuses, majorityGone,
 }
 
 // excused reports whether a deviation from the exact result is at most what an excuse allows, and counts its use.

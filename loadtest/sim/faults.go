@@ -64,11 +64,16 @@ func (s *Simulation) fault(f Fault, on bool) {
 		}
 	case Join:
 		if on {
-			s.join()
+			s.joinSide(f.Other)
 		}
 	case Roll:
 		if on {
 			s.roll(0, f.Other)
+		}
+	case Split:
+		s.endSplit()
+		if on {
+			s.beginSplit(f)
 		}
 	case Step:
 		n.stepNS = 0
@@ -95,7 +100,7 @@ func (n *node) inTrouble() bool {
 	}
 	lacksRedis := n.server != nil && (n.noRedis || !n.server.up)
 	lacksLink := len(n.oneWay) > 0 && slices.Contains(slices.Collect(maps.Values(n.oneWay)), true)
-	return n.paused || n.cut || lacksRedis || lacksLink
+	return n.paused || n.cut || n.side != 0 || lacksRedis || lacksLink
 }
 
 // keysOf returns the keys for which a node has a bucket, and may get requests now.

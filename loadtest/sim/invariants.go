@@ -82,6 +82,7 @@ func (s *Simulation) checkTokens(k int) {
 			spendable += b.state().Tokens
 		}
 	}
+	s.noteCauses()
 	b := s.bound(k, excuse.All)
 	first, _ := slices.BinarySearch(s.admits[k], s.now-int64(b.window)+1)
 	if admitted := int64(len(s.admits[k]) - first); admitted+spendable > b.most {

@@ -61,6 +61,17 @@ var leeways = []leeway{
 			}
 		},
 	},
+	{
+		excuse.Guide("Redis's grants of which no copy is in reach",
+			"After several failures within one window, some counts may be lost."),
+		func(s *Simulation, k int, b *bound) { b.most += s.lostTokens(k) },
+	},
+	{
+		excuse.Rules("a quota for a smaller side with a new process",
+			"A node restarts or joins on a smaller side of a partition.",
+			"That side may then serve one more quota, in `strict` too."),
+		func(s *Simulation, k int, b *bound) { b.most += s.renewedSides() * s.limit(k) },
+	},
 }
 
 // excuses counts the runs that have needed each leeway.
@@ -81,6 +92,12 @@ func (s *Simulation) bound(k int, granted excuse.Set) bound {
 		}
 	}
 	return b
+}
+
+// noteCauses looks for the causes of the excuses that hold in both modes. It must precede bound.
+func (s *Simulation) noteCauses() {
+	s.noteLostGrants()
+	s.noteServedSides()
 }
 
 // keeps reports whether the admissions of a key in the trailing window, or in its period, are within a bound.
@@ -104,6 +121,7 @@ func (s *Simulation) admitted(k int) {
 			n.noteLent() // a node may spend much of its share between two ticks
 		}
 	}
+	s.noteCauses()
 	if s.excuses == nil {
 		s.excuses = excuses.Begin()
 	}

@@ -67,6 +67,9 @@ func (n *node) flush() {
 				}
 				from, name := n.name, o.name
 				m := &e.Message
+				if n.unrevised || o.unrevised {
+					m = w.unrevised(n, *m)
+				}
 				if n.plain || o.plain {
 					m = plain(*m)
 					if m == nil {

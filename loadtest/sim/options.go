@@ -43,6 +43,8 @@ type Options struct {
 	// Plain are nodes that know no relays, witnesses, tallies and bounded leases, like earlier versions, until they are
 	// upgraded.
 	Plain []int
+	// Unrevised are nodes that know no revisions of the voters, like 0.10.0, until they are upgraded.
+	Unrevised []int
 	// Grace is the time from the start of the run in which requests and refusals are not counted.
 	Grace  time.Duration
 	Faults []Fault
@@ -72,6 +74,10 @@ type Fault struct {
 	At, Until time.Duration
 	Node      int
 	Other     int
+
+	// Of a Split: the side of each node, below mostSides, and the sides that do not reach Redis. Sides repeats for
+	// further nodes.
+	Sides, NoRedis []int
 }
 
 // FaultKind is the kind of a Fault.
@@ -90,16 +96,17 @@ const (
 	Upgrade                   // the node's process is replaced by a successor
 	Step                      // its wall clock is ahead by stepAhead
 	Leave                     // the node stops in order, and starts again at Until
-	Join                      // a node with a new name joins, and stays
+	Join                      // a node with a new name joins, and stays; during a split, on the side Other
 	Roll                      // all nodes are replaced, one after the other: see Simulation.roll
 	Drain                     // the node begins to stop, and is killed and started again at Until
+	Split                     // the nodes reach only those on their own side
 )
 
 // String returns the kind as a word.
 func (k FaultKind) String() string {
 	return [...]string{
 		"die", "pause", "cut", "cut-all", "cut-redis", "one-way", "redis-off", "forget", "upgrade", "step", "leave",
-		"join", "roll", "drain",
+		"join", "roll", "drain", "split",
 	}[k]
 }
 

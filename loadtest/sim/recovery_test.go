@@ -34,9 +34,8 @@ func checkRecovery(t *testing.T, n uint64) {
 	}
 }
 
-// repair ends the traffic, and the faults of the network and the pauses that the schedule has left. It waits until the
-// configured authority grants.
-func (s *Simulation) repair() {
+// endFaults ends the traffic, and the faults of the network and the pauses that the schedule has left.
+func (s *Simulation) endFaults() {
 	s.troubledNS = max(s.troubledNS, s.now-int64(recoversWithin)) // the trailing window has had late messages
 	s.over, s.Calm = true, true
 	s.Loss, s.Distance = 0, 0
@@ -44,6 +43,11 @@ func (s *Simulation) repair() {
 		n.cut, n.noRedis, n.paused = false, false, false
 		clear(n.oneWay)
 	}
+}
+
+// repair is endFaults, and waits until the configured authority grants.
+func (s *Simulation) repair() {
+	s.endFaults()
 	unsettled := func(n *node) bool {
 		return n.alive && (!n.node.Ready(n.clock()) || (n.node.Authority() == "redis") != s.Redis)
 	}

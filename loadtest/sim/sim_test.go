@@ -195,19 +195,19 @@ func schedule(seed uint64) Options {
 
 func TestRandomFaultsKeepTheLimit(t *testing.T) {
 	long.Test(t)
-	for s := range seeds(t, 6, strictShare) {
+	eachSeed(t, 6, strictShare, func(t *testing.T, s uint64) {
 		o := schedule(s)
 		if r := Run(o); r.Err != nil {
 			t.Errorf("%v\n%+v", r.Err, o)
 		}
-	}
+	})
 }
 
 // In the available mode, the bound is twice the limit.
 func TestRandomFaultsKeepTheBoundOfTheAvailableMode(t *testing.T) {
 	long.Test(t)
 	most := 0.0
-	for s := range seeds(t, 6, availableShare) {
+	eachSeed(t, 6, availableShare, func(t *testing.T, s uint64) {
 		o := schedule(s)
 		o.Available = true
 		o.Rate *= 2
@@ -215,7 +215,7 @@ func TestRandomFaultsKeepTheBoundOfTheAvailableMode(t *testing.T) {
 		if most = max(most, float64(r.Peak)/float64(o.Limit)); r.Err != nil {
 			t.Errorf("%v\n%+v", r.Err, o)
 		}
-	}
+	})
 	t.Logf("at most %.2f times the limit in a window", most)
 }
 
@@ -288,14 +288,14 @@ func TestOwnSharesAddToAnEvenSplit(t *testing.T) {
 // the limit, and each new one has the whole limit.
 func TestPeriodsOfTheCalendarKeepTheLimit(t *testing.T) {
 	long.Test(t)
-	for s := range seeds(t, 3, calendarShare) {
+	eachSeed(t, 3, calendarShare, func(t *testing.T, s uint64) {
 		o := schedule(s)
 		o.Calendar = true
 		o.Faults = append(o.Faults, Fault{Kind: Step, Node: int(s % 3), At: 30 * time.Second, Until: 50 * time.Second})
 		if r := Run(o); r.Err != nil {
 			t.Errorf("%v\n%+v", r.Err, o)
 		}
-	}
+	})
 	eachSpread(t, func(t *testing.T, o Options) {
 		o.Calendar, o.Keys, o.Limit, o.For = true, 2, 300, 90*time.Second
 		o.Rate = float64(o.Keys) * 1.5 * float64(o.Limit) / o.Window.Seconds()
@@ -342,9 +342,9 @@ func found(o Options) (yes bool) {
 
 func TestASeedGivesOneRun(t *testing.T) {
 	long.Test(t)
-	for s := range seeds(t, 3, sameRunShare) {
+	eachSeed(t, 3, sameRunShare, func(t *testing.T, s uint64) {
 		if a, b := Run(schedule(s)), Run(schedule(s)); fmt.Sprint(a) != fmt.Sprint(b) {
 			t.Errorf("seed %d: %+v, then %+v", s, a, b)
 		}
-	}
+	})
 }

@@ -41,6 +41,10 @@ type Simulation struct {
 	redisLate float64 // share of Redis's replies that miss the timeout
 	history   history
 
+	splits     []*split // in the order in which they began
+	grants     []grant  // of Redis, until another authority has taken over
+	lostGrants []grant
+
 	restartedNS []int64 // for processes that have ended: when they last spent of their own shares
 }
 
@@ -76,6 +80,7 @@ type node struct {
 	busyNS  int64 // until when it works on the messages that it has got
 
 	announced bool // it has announced that it leaves, and may still drain
+	unrevised bool // see Options.Unrevised
 	unhurried bool // like 0.6.0, it counts on the vote of such a node until that is no member
 
 	state         nodeState // as last noted in the history
@@ -169,9 +174,14 @@ func (s *Simulation) run() Result {
 }
 
 // join adds a node.
-func (s *Simulation) join() *node {
+func (s *Simulation) join() *node { return s.joinSide(0) }
+
+// joinSide adds a node to a side of the present split, if there is one.
+func (s *Simulation) joinSide(side int) *node {
 	n := &node{w: s, id: len(s.nodes), nonce: uint32(len(s.nodes) + 1), configured: s.configured}
 	n.plain = slices.Contains(s.Plain, n.id)
+	n.unrevised = slices.Contains(s.Unrevised, n.id)
+	n.moveTo(side)
 	s.nodes = append(s.nodes, n)
 	n.boot()
 	s.after(time.Duration(s.rnd.Int64N(int64(lease.TickEvery))), n.tick)

@@ -42,7 +42,7 @@ func (n *node) upgradeAndDrain(drain time.Duration) {
 		n.save(true)
 		n.forget()
 		n.nonce++
-		n.plain = false
+		n.plain, n.unrevised = false, false
 		n.name = lease.Member(uint64(n.id+1)<<32 | uint64(n.nonce))
 		if drain > 0 {
 			n.drainBeside(before, n.server, drain)

@@ -1,0 +1,92 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"sluice/limiter/lease"
+)
+
+// grant is a grant of Redis. It is lost if the next authority begins without that Redis's data, and reaches neither
+// the node that got it nor a copy. That takes a failure of Redis and of a node in the same moments, or of Redis and of
+// both nodes with the copies.
+type grant struct {
+	key      lease.Key
+	tokens   int64
+	atNS     int64
+	identity uint64  // of Redis
+	knowers  []*node // the node that got it, and those that it could send a copy
+	trusting []*node // the running nodes that cannot know yet that this node is cut off, if it is
+}
+
+// noticedAfter is the time from a cut until the other nodes have read in Redis that a node is cut off, or until their
+// votes there have expired. The gossip notes a contact only at every third tick.
+const noticedAfter = lease.QuorumFor + 3*lease.TickEvery
+
+// noteGrant notes a grant of a Redis to a node, in a run with a schedule of faults.
+func (s *Simulation) noteGrant(r *redis, n *node, k lease.Key, tokens int64) {
+	if len(s.Faults) == 0 {
+		return
+	}
+	g := grant{key: k, tokens: tokens, atNS: s.now, identity: r.identity}
+	for _, o := range s.nodes {
+		if o == n || (o.node.KeepsCopy(k) && n.inTouchWith(o)) {
+			g.knowers = append(g.knowers, o)
+		}
+		if o.alive && time.Duration(s.now-o.seen[n.id]) <= noticedAfter+s.Distance {
+			g.trusting = append(g.trusting, o)
+		}
+	}
+	for len(s.grants) > 0 && !s.mayCount(s.grants[0]) {
+		s.grants = s.grants[1:]
+	}
+	s.grants = append(s.grants, g)
+}
+
+func (n *node) inTouchWith(o *node) bool { return o.alive && !o.paused && n.probes(o) }
+
+// mayCount reports whether a grant may have been spent in the trailing window.
+func (s *Simulation) mayCount(g grant) bool { return s.inWindow(g.atNS + int64(lease.FenceDown)) }
+
+// noteLostGrants decides for each grant whether it is lost, as soon as another authority grants.
+func (s *Simulation) noteLostGrants() {
+	for _, o := range s.nodes {
+		if len(s.grants) == 0 || !o.alive || o.server == nil {
+			continue
+		}
+		byOwners, r := o.node.Authority() == "home", o.server
+		byNewRedis := r.identity != s.grants[0].identity && r.termID != 0 && r.ms() >= r.open
+		if (byOwners || byNewRedis) && o.node.Ready(o.clock()) {
+			s.passGrants(o, byOwners)
+		}
+	}
+}
+
+// passGrants passes the grants on to the new authority of a node: owners, or else its Redis.
+func (s *Simulation) passGrants(o *node, byOwners bool) {
+	var inRedis []grant
+	for _, g := range s.grants {
+		passes := (byOwners || g.identity != o.server.identity) && o.bornNS <= g.atNS && slices.Contains(g.trusting, o)
+		switch {
+		case !s.mayCount(g):
+		case !passes:
+			inRedis = append(inRedis, g)
+		case !slices.ContainsFunc(g.knowers, o.inTouchWith):
+			s.lostGrants = append(s.lostGrants, g)
+		case !byOwners:
+			g.identity = o.server.identity
+			inRedis = append(inRedis, g)
+		}
+	}
+	s.grants = inRedis
+}
+
+// lostTokens is the sum of a key's lost grants that may have been spent in the trailing window.
+func (s *Simulation) lostTokens(k int) (tokens int64) {
+	for _, g := range s.lostGrants {
+		if g.key == key(k) && s.mayCount(g) {
+			tokens += g.tokens
+		}
+	}
+	return tokens
+}
