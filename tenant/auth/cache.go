@@ -3,6 +3,7 @@ package auth
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"hash"
 	"math/bits"
 	"sync"
 	"sync/atomic"
@@ -87,10 +88,14 @@ func (e *cacheEntry) live(now int64) bool {
 	return now < e.until && !e.key.retired.Load()
 }
 
-// scratch is a buffer in which a token is hashed without an allocation. stripe is different for each processor,
-// because a sync.Pool returns an item to the processor that stored it.
+// scratch is the memory in which a token is hashed without an allocation. It includes the digest and the sum, because
+// those of sha256.Sum256 escape to the heap in a build with the recorded profile.
+//
+// stripe is different for each processor, because a sync.Pool returns an item to the processor that stored it.
 type scratch struct {
 	token  []byte
+	digest hash.Hash
+	sum    tokenHash
 	stripe uint32
 }
 
@@ -99,7 +104,7 @@ func newTokenCache(capacity int) *tokenCache {
 	c := &tokenCache{capacity: int64(capacity), maxSets: 1 << bits.Len(uint(max(2*capacity-1, 0)/ways))}
 	c.sets.Store(&[]cacheSet{{}})
 	c.scratch.New = func() any {
-		return &scratch{token: make([]byte, 0, 2<<10), stripe: c.stripes.Add(1)}
+		return &scratch{token: make([]byte, 0, 2<<10), digest: sha256.New(), stripe: c.stripes.Add(1)}
 	}
 	return c
 }
@@ -109,7 +114,9 @@ func (c *tokenCache) hash(token string) (sum tokenHash, stripe uint32) {
 	s := c.scratch.Get().(*scratch)
 	defer c.scratch.Put(s)
 	s.token = append(s.token[:0], token...)
-	return sha256.Sum256(s.token), s.stripe
+	s.digest.Reset()
+	s.digest.Write(s.token)
+	return tokenHash(s.digest.Sum(s.sum[:0])), s.stripe
 }
 
 // lookup returns the entry of a hashed token, or nil. now is in Unix seconds.

@@ -149,13 +149,14 @@ var suites = []suite{{
 	about: "The tests beside the code pass in the order of the seed.",
 }, {
 	name:  "growth",
-	about: "The work of operations and periodic jobs grows no faster with size than it should.",
+	about: "Work grows no faster with size than it should, and a token's lookup allocates nothing with the profile.",
 	steps: []step{
 		{dir: "cluster", run: "GrowthWith"},
 		{dir: "limiter/lease", run: "GrowthWith"},
 		{dir: "loadtest/sim", run: "GrowthWith"},
 		{dir: "node", run: "GrowthWith"},
 		{dir: "tenant/store", run: "GrowthWith"},
+		{dir: "tenant/auth", run: "AHit_AllocatesNothing", env: withProfile},
 	},
 }, {
 	name: "large", needs: []string{prebuilt},
@@ -233,6 +234,10 @@ var suites = []suite{{
 	about: "All tests of upgrades, with five under load for each minute.",
 	steps: []step{{dir: "test/timed/upgrade"}, {dir: "test/e2e/upgrade"}},
 }}
+
+// withProfile compiles tests with the recorded profile, like a release. The profile changes which calls are inlined,
+// and with that which values escape to the heap.
+var withProfile = []string{"GOFLAGS=-trimpath -pgo=$PWD/cmd/sluice/default.pgo"}
 
 // newestFastAPI gives tests the newest versions, and their short form.
 var newestFastAPI = []string{"SLUICE_TEST_PYTHON=$PWD/bin/env/fastapi-newest/bin/python", "SLUICE_LONG="}
