@@ -13,7 +13,7 @@ import (
 // waits for is therefore done for many requests in a row, at a third of the cost: the inspection of detect mode, the
 // access line, the request trace, the detector and the metrics.
 //
-// A busier node has warm caches. Its backlog is full most of the time, so requests report themselves and share no lock.
+// The backlog of a busier node is full most of the time. Its other requests wait in a [batch] of their processor.
 const (
 	backlogDelay = 200 * time.Millisecond // how long a finished request waits at most
 	backlogSize  = 256                    // requests, with those that wait for the firewall's engine
@@ -30,12 +30,16 @@ type backlog struct {
 	running         atomic.Bool
 	added, reported atomic.Uint64
 
-	mu    sync.Mutex // guards the next two fields
-	queue []*request
-	due   *time.Timer // runs while queue has requests; nil: nobody works on the backlog
+	batches []batch    // one for each stripe
+	stripe  func() int // returns the index in batches for the calling processor
 
-	working sync.Mutex // held while a batch is reported, which keeps the order; guards batch
-	batch   []*request
+	mu        sync.Mutex // guards the next two fields, and changes of scheduled
+	queue     []*request
+	due       *time.Timer // runs while queue or batches have requests; nil: nobody works on the backlog
+	scheduled atomic.Bool // workOffBacklog will run within backlogDelay, and has not yet taken any request
+
+	working sync.Mutex // held while requests of queue are reported, which keeps the order; guards taken
+	taken   []*request
 }
 
 // isSmall reports whether a request holds so little memory that it may wait in the backlog.
@@ -55,15 +59,34 @@ func (b *backlog) add(req *request) bool {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.due == nil {
+	if !b.scheduleLocked() {
 		return false
-	}
-	if len(b.queue) == 0 {
-		b.due.Reset(backlogDelay)
 	}
 	req.inBacklog = true
 	b.added.Add(1)
 	b.queue = append(b.queue, req)
+	return true
+}
+
+// schedule makes sure that workOffBacklog runs within backlogDelay. It returns false if nobody works on the backlog.
+// On a busy node, it takes the lock only about once in that time.
+func (b *backlog) schedule() bool {
+	if b.scheduled.Load() {
+		return true
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.scheduleLocked()
+}
+
+func (b *backlog) scheduleLocked() bool {
+	if b.due == nil {
+		return false
+	}
+	if !b.scheduled.Load() {
+		b.due.Reset(backlogDelay)
+		b.scheduled.Store(true)
+	}
 	return true
 }
 
@@ -72,6 +95,7 @@ func (b *backlog) setTimer(due *time.Timer) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.due = due
+	b.scheduled.Store(false)
 	b.running.Store(due != nil)
 }
 
@@ -89,18 +113,21 @@ func (g *Gateway) RunBacklog(ctx context.Context) error {
 	return nil
 }
 
-// workOffBacklog reports the requests of the backlog. Those that need the firewall's engine are reported after that.
+// workOffBacklog reports the requests of the backlog and of all batches. Those that need the firewall's engine are
+// reported after that.
 func (g *Gateway) workOffBacklog() {
 	b := &g.backlog
 	b.working.Lock()
 	defer b.working.Unlock()
 	b.mu.Lock()
-	b.batch, b.queue = b.queue, b.batch[:0]
+	b.taken, b.queue = b.queue, b.taken[:0]
+	b.scheduled.Store(false) // before the batches are emptied, so that a request that misses this run schedules the next
 	b.mu.Unlock()
+	g.reportBatches()
 
-	// Each step is done for the whole batch, because the caches do not hold the code and the tables of all steps.
-	complete := b.batch[:0]
-	for _, req := range wait.InSlices(b.batch) {
+	// Each step is done for all requests, because the caches do not hold the code and the tables of all steps.
+	complete := b.taken[:0]
+	for _, req := range wait.InSlices(b.taken) {
 		if g.takeVerdictSafely(req) {
 			complete = append(complete, req)
 		}
@@ -110,7 +137,7 @@ func (g *Gateway) workOffBacklog() {
 			g.doStep(step, req)
 		}
 	}
-	clear(b.batch)
+	clear(b.taken)
 }
 
 // takeVerdictSafely is takeVerdict, but after a panic in the inspection, the request is reported without a verdict.
@@ -125,6 +152,7 @@ func (g *Gateway) takeVerdictSafely(req *request) (isComplete bool) {
 func (g *Gateway) CatchUp() {
 	b := &g.backlog
 	added := b.added.Load()
+	g.reportBatches()
 	if b.reported.Load() >= added {
 		return
 	}

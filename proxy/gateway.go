@@ -130,6 +130,8 @@ func New(deps Deps) *Gateway {
 		forwarding: forward.NewNode(deps.Metrics, deps.Log),
 	}
 	g.streams.Current = g.currentRules
+	stripes, stripe := deps.Metrics.Stripes()
+	g.backlog.batches, g.backlog.stripe = make([]batch, stripes), stripe
 	return g
 }
 

@@ -61,7 +61,7 @@ type fixture struct {
 	serving  atomic.Int64 // requests
 	panics   bool         // the test causes a panic in the gateway; any other one fails it
 
-	stopBacklog func() // afterwards each request reports itself, as on a node whose backlog is full
+	stopBacklog func() // afterwards each request reports itself
 
 	sent   atomic.Int64 // requests of do
 	places sync.Map     // their numbers, by request id

@@ -116,9 +116,13 @@ func (g *Gateway) finish(req *request) {
 	if mayWait && g.backlog.add(req) {
 		return
 	}
-	if req.takeVerdict() {
-		req.Report()
+	if !req.takeVerdict() {
+		return
 	}
+	if mayWait && g.addToBatch(req) {
+		return
+	}
+	req.Report()
 }
 
 // takeVerdict completes the record of a finished request with the firewall's verdict. It returns false if that needs
