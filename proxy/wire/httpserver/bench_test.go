@@ -194,7 +194,7 @@ func BenchmarkSweep10k(b *testing.B) {
 	}
 	for b.Loop() {
 		for from, more := 0, true; more; from += batchConns {
-			_, more = s.registry.overdue(nil, from, time.Second)
+			more = s.registry.check(new(findings), from, time.Second)
 		}
 	}
 }

@@ -69,6 +69,7 @@ type conn struct {
 	ownRead, ownWrite, noRate atomic.Bool
 
 	progress progress // used only by the sweeper
+	move     moveRequest
 
 	hijacked bool // must not be closed here
 	lingers  bool // the client may still be sending: see linger
@@ -134,13 +135,32 @@ func (c *conn) closeIf(p connState) {
 	}
 }
 
-// serve handles the connection from its start to its end. Its frame and those below it, down to wait, are
-// small, because they are the stack of an idle connection.
+// serve is the first goroutine of the connection.
 func (c *conn) serve() {
-	if c.open() {
-		for c.await() && c.exchange() {
-		}
+	if !c.open() {
+		c.end()
+		return
 	}
+	c.serveRequests()
+}
+
+// serveRequests serves requests until the connection ends or moves to a new goroutine. Its frame and those below it,
+// down to wait, are small, because they are the stack of an idle connection.
+func (c *conn) serveRequests() {
+	err := c.await()
+	for err == nil && c.exchange() {
+		err = c.await()
+	}
+	if err == errMove {
+		// The connection stays in the registry, so Shutdown waits for the new goroutine, which owns c from here on.
+		go c.serveRequests()
+		return
+	}
+	c.end()
+}
+
+// end follows the last request.
+func (c *conn) end() {
 	c.Slot.Close()
 	if c.hijacked {
 		return
@@ -177,18 +197,31 @@ func (c *conn) close() {
 	c.in.Reset(nil)
 }
 
-// await waits for the first byte of a request, without a buffer. It reports whether one has arrived.
-func (c *conn) await() bool {
+// await waits for the first byte of a request, without a buffer. It returns nil when one has arrived, and
+// errMove when a new goroutine is to continue the wait. After any other error, the connection ends.
+func (c *conn) await() error {
 	if len(c.in.Buffered()) > 0 {
-		return c.enter(stateHead)
+		return c.beginHead()
 	}
 	c.in.Release()
-	if c.state() != stateNew {
+	if c.state() == stateServing { // after a move the state word stays, so that the idle timeout does not begin again
 		// When a connection becomes idle during Shutdown, its client was not told to close it, and may be
 		// sending the next request. The sweeper gives it shutdownGrace.
 		c.enter(stateIdle)
 	}
-	return c.wait() == nil && c.enter(stateHead)
+	err := c.wait()
+	if err == nil {
+		err = c.beginHead()
+	}
+	return c.settleMove(err)
+}
+
+// beginHead takes the request whose first byte has arrived, unless the connection is being closed.
+func (c *conn) beginHead() error {
+	if !c.enter(stateHead) {
+		return net.ErrClosed
+	}
+	return nil
 }
 
 // wait returns when the reader has data or the connection has ended.

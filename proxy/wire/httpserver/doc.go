@@ -13,7 +13,7 @@
 //	        │           ▼                                                   ▼
 //	        └── one write: head and body                      hijacked: the handler's
 //
-//	sweeper: checks every connection, of HTTP/2 too, every 200 ms: timeouts, disconnected clients, the Date line
+//	sweeper: checks every connection, of HTTP/2 too, every 200 ms: timeouts, disconnected clients, moves, the Date line
 //
 // # Invariants
 //
@@ -25,7 +25,8 @@
 //     handler that keeps a request breaks the contract of [Server.Handler]. The request is overwritten at once,
 //     so the race detector finds such a handler. Three things may be kept: strings, the body (a new handle for each
 //     request), and contexts derived from the request's, which end with it.
-//  4. An idle connection holds a goroutine, its structs and no buffer: less than 6 KB.
+//  4. An idle connection holds a goroutine, its structs and no buffer: less than 6 KB. After 10 s it moves to a new
+//     goroutine, and so gives back the stack that its handlers have grown. A move changes no timeout.
 //  5. A small response takes one system call, and so does each part of a large one.
 //  6. Everything that a client can make the server store or wait for has a limit: head, fields, trailer, header
 //     time, idle time, body rate, write time, drained bytes, lingering.
@@ -33,12 +34,14 @@
 //
 // # Concurrency
 //
-// The connection's goroutine owns conn and exchange. The sweeper and Shutdown read only atomics, and race with that
-// goroutine at one point only. They close an idle connection by changing its state word from idle to closed; the
-// goroutine takes a request by changing it from idle to head. Only one of the two succeeds. The sweeper cancels a
-// request's context under the context's lock, which the end of the request also takes, so it never cancels the wrong
-// request. The registry's lock is taken when a connection begins or ends, never by a request. A body may be read by
-// another goroutine than the handler's.
+// The connection's goroutine owns conn and exchange. The sweeper and Shutdown race with that goroutine at two points.
+// They close an idle connection by changing its state word from idle to closed; the goroutine takes a request by
+// changing it from idle to head. Only one of the two succeeds. And the sweeper interrupts the wait of an idle
+// connection, under a lock of that connection, so that its goroutine hands it to a new one (move.go).
+//
+// The sweeper cancels a request's context under the context's lock, which the end of the request also takes, so it
+// never cancels the wrong request. The registry's lock is taken when a connection begins or ends, never by a request. A
+// body may be read by another goroutine than the handler's.
 //
 // # Clients that disconnect
 //

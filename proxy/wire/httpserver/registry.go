@@ -27,6 +27,7 @@ type entry struct {
 	conn  *conn
 	word  uint64        // the state word at the last sweep
 	since time.Duration // when this word was first seen, relative to the sweeper's start
+	moved bool          // the connection was chosen for a move since then
 }
 
 // add adds c and makes sure that a sweeper runs.
@@ -82,9 +83,15 @@ const batchConns = 1024
 
 const noState = uint64(stateMask) // a word that no connection has
 
-// overdue checks up to batchConns connections, starting at index from, and appends those that need a closer
-// look to into. more is false when there are no further connections.
-func (r *registry) overdue(into []overdueConn, from int, now time.Duration) (found []overdueConn, more bool) {
+// findings are the connections on which the sweeper acts after it has released the registry's lock.
+type findings struct {
+	overdue []overdueConn // they need a closer look
+	toMove  []overdueConn // they have been idle for moveAfter; at most movesPerSweep
+}
+
+// check checks up to batchConns connections, starting at index from, and adds to found. more is false when there are
+// no further connections.
+func (r *registry) check(found *findings, from int, now time.Duration) (more bool) {
 	closing := r.server.closing.Load()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -93,13 +100,19 @@ func (r *registry) overdue(into []overdueConn, from int, now time.Duration) (fou
 		e := &r.conns[i]
 		word := e.conn.stateWord.Load()
 		if word != e.word {
-			e.word, e.since = word, now
+			e.word, e.since, e.moved = word, now, false
 		}
-		if stay := now - e.since; stay > e.conn.maxTime(connState(word)&stateMask, closing) {
-			into = append(into, overdueConn{e.conn, word, stay})
+		state, stay := connState(word)&stateMask, now-e.since
+		shouldMove := state == stateIdle && stay >= moveAfter && !e.moved
+		switch {
+		case stay > e.conn.maxTime(state, closing):
+			found.overdue = append(found.overdue, overdueConn{e.conn, word, stay})
+		case shouldMove && len(found.toMove) < movesPerSweep:
+			e.moved = true
+			found.toMove = append(found.toMove, overdueConn{e.conn, word, stay})
 		}
 	}
-	return into, to < len(r.conns)
+	return to < len(r.conns)
 }
 
 // all returns the connections of this moment.

@@ -33,7 +33,7 @@ type progress struct {
 func (s *Server) sweep() {
 	ticker := time.NewTicker(sweepEvery)
 	defer ticker.Stop()
-	var found []overdueConn
+	var found findings
 	var w disconnectPoll
 	var sweep serving.Sweep
 	for began := time.Now(); ; {
@@ -46,15 +46,21 @@ func (s *Server) sweep() {
 		now := t.Sub(began)
 		sweep = serving.Sweep{Time: t, Now: now, Passed: now - sweep.Now}
 		for from, more := 0, true; more; from += batchConns {
-			found, more = s.registry.overdue(found[:0], from, now)
-			for _, seen := range found {
+			more = s.registry.check(&found, from, now)
+			for _, seen := range found.overdue {
 				if seen.conn.checkTimeouts(seen, sweep) {
 					w.add(seen.conn, seen.word)
 				}
 			}
 			w.check()
-			clear(found)
+			clear(found.overdue)
+			found.overdue = found.overdue[:0]
 		}
+		for _, seen := range found.toMove {
+			seen.conn.askToMove(seen.word)
+		}
+		clear(found.toMove)
+		found.toMove = found.toMove[:0]
 		if s.registry.retireSweeper() {
 			return
 		}

@@ -160,8 +160,9 @@ var suites = []suite{{
 	},
 }, {
 	name: "large", needs: []string{prebuilt},
-	about: "100,000 tenants, 40,000 routes, 10,000 domains, 2,000 replaced processes, and full stores of sessions.",
+	about: "100,000 tenants, 40,000 routes, 10,000 domains, 2,000 processes, full stores of sessions, a million races.",
 	steps: []step{
+		{dir: "proxy/wire/httpserver", run: "MovesRaceWith"},
 		{dir: "loadtest/sim", run: "ManyProcesses"},
 		{dir: "tenant/consumption", run: "HundredThousand|AMonthWithFaults"},
 		{dir: "tenant/preview", run: "ThreeThousand"},
