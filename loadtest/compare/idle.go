@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"flag"
 	"fmt"
@@ -18,18 +19,28 @@ import (
 	"github.com/coder/websocket"
 	"golang.org/x/sync/errgroup"
 
+	"sluice/loadtest/compare/load"
 	"sluice/loadtest/compare/proc"
 )
 
 // The memory that sluice should not exceed for an idle connection, and for an event stream or a WebSocket.
 const idleGoalKiB, streamGoalKiB = 8, 16
 
+// settleTime is how long a contestant rests before its memory is read.
+const settleTime = 2 * time.Second
+
+// idleSettleTime is the settleTime of n idle connections. sluice gives back the stack of a connection after 10 s, for at
+// most 1,280 connections a second.
+func idleSettleTime(n int) time.Duration {
+	return max(15*time.Second, 11*time.Second+time.Duration(n)*time.Second/1280)
+}
+
 // idle measures the memory of idle connections: keep-alive connections between requests, and WebSockets and event
 // streams between messages.
 func idle(ctx context.Context, args []string) error {
 	f := flag.NewFlagSet("idle", flag.ContinueOnError)
 	conns := f.Int("connections", 10_000, "idle keep-alive `connections`")
-	sockets := f.Int("websockets", 1_000, "`WebSockets`, and as many event streams")
+	sockets := f.Int("websockets", 1_000, "`WebSockets`, and as many event streams; 0 measures only idle connections")
 	only := f.String("only", "sluice-plain,sluice-full", "`names` of the rows to measure, separated by commas")
 	doc := f.String("doc", "", "put the table between the idle marks of this Markdown `file`")
 	var machine machineOptions
@@ -41,6 +52,14 @@ func idle(ctx context.Context, args []string) error {
 	chosen, unknown := choose(contestants, *only)
 	if len(unknown) > 0 {
 		return fmt.Errorf("idle: no such rows: %s", strings.Join(unknown, ", "))
+	}
+	for _, c := range chosen {
+		if c.over != load.Plain && c.over != load.TLS {
+			return fmt.Errorf("idle: the row %s does not keep connections of HTTP/1.1 alive", c.name)
+		}
+	}
+	if *conns < 1 || *sockets < 0 {
+		return errors.New("idle: want at least one connection, and no negative number of WebSockets")
 	}
 	if machine.before != "" {
 		chosen, _ = withBefore(chosen)
@@ -68,8 +87,12 @@ func idle(ctx context.Context, args []string) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", c.name, err)
 		}
-		fmt.Fprintf(out, "| %s | %.1f |", c.label, kept)
-		if c.noTunnels {
+		label := c.label
+		if c.over == load.TLS {
+			label += " (TLS)"
+		}
+		fmt.Fprintf(out, "| %s | %.1f |", label, kept)
+		if c.noTunnels || c.over == load.TLS || *sockets == 0 {
 			fmt.Fprintln(out, " – | – | – | – |")
 			continue
 		}
@@ -125,17 +148,26 @@ func (r *rig) measureIdle(ctx context.Context, c contestant, n int) (float64, er
 		if err != nil {
 			return err
 		}
+		if c.over == load.TLS {
+			conn = tls.Client(conn, &tls.Config{InsecureSkipVerify: true}) // the certificate was made for this run
+		}
 		open = append(open, conn)
 		return use(conn)
 	}
-	// The first hundred connections allocate what exists once: pools and upstream connections.
-	const first = 100
+	// The first hundred connections and their requests allocate what exists once: pools, upstream connections, and the
+	// 4,096 request traces of sluice.
+	const first, firstRequests = 100, 5_000
 	for len(open) < min(first, n) {
 		if err := dial(); err != nil {
 			return 0, err
 		}
 	}
-	before, err := run.settled(ctx)
+	for i := range firstRequests {
+		if err := use(open[i%len(open)]); err != nil {
+			return 0, err
+		}
+	}
+	before, err := run.settled(ctx, idleSettleTime(first))
 	if err != nil {
 		return 0, err
 	}
@@ -147,7 +179,7 @@ func (r *rig) measureIdle(ctx context.Context, c contestant, n int) (float64, er
 			return 0, ctx.Err()
 		}
 	}
-	after, err := run.settled(ctx)
+	after, err := run.settled(ctx, idleSettleTime(n))
 	if err != nil {
 		return 0, err
 	}
@@ -158,16 +190,16 @@ func (r *rig) measureIdle(ctx context.Context, c contestant, n int) (float64, er
 	return float64(after-before) / float64(n) / 1024, nil
 }
 
-// settled returns the resident bytes of a contestant at rest. Go returns memory only after a garbage collection, so
-// sluice is asked for one first. The other programs are measured as they are.
-func (run *running) settled(ctx context.Context) (int64, error) {
+// settled returns the resident bytes of a contestant after a rest. Go returns memory only after garbage collections, so
+// sluice is asked for four first. The other programs are measured as they are.
+func (run *running) settled(ctx context.Context, rest time.Duration) (int64, error) {
 	select {
-	case <-time.After(2 * time.Second):
+	case <-time.After(rest):
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
 	if run.program == "sluice" || run.program == beforeProgram {
-		for range 2 { // pools release their content at the second collection
+		for range 4 { // pools release their content at the second collection, and each one halves a stack
 			if _, err := run.adminGet(ctx, "/debug/pprof/heap?gc=1"); err != nil {
 				return 0, err
 			}
@@ -184,7 +216,7 @@ func (r *rig) measureEvents(ctx context.Context, c contestant, n int) (float64, 
 		return 0, err
 	}
 	defer run.process.Stop(5 * time.Second)
-	before, err := run.settled(ctx)
+	before, err := run.settled(ctx, settleTime)
 	if err != nil {
 		return 0, err
 	}
@@ -198,7 +230,7 @@ func (r *rig) measureEvents(ctx context.Context, c contestant, n int) (float64, 
 	if err := group.Wait(); err != nil {
 		return 0, fmt.Errorf("open event streams: %w", err)
 	}
-	after, err := run.settled(ctx)
+	after, err := run.settled(ctx, settleTime)
 	return float64(after-before) / float64(n) / 1024, err
 }
 
@@ -251,7 +283,7 @@ func (r *rig) measureSockets(ctx context.Context, c contestant, n int) (t tunnel
 		return t, err
 	}
 	defer run.process.Stop(5 * time.Second)
-	before, err := run.settled(ctx)
+	before, err := run.settled(ctx, settleTime)
 	if err != nil {
 		return t, err
 	}
@@ -275,7 +307,7 @@ func (r *rig) measureSockets(ctx context.Context, c contestant, n int) (t tunnel
 	if err := group.Wait(); err != nil {
 		return t, err
 	}
-	after, err := run.settled(ctx)
+	after, err := run.settled(ctx, settleTime)
 	if err != nil {
 		return t, err
 	}
