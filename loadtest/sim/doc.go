@@ -16,6 +16,9 @@
 // carries. The exceptions to the limit are rows in judge.go, and those of single tests in excuses_test.go. Each quotes
 // the manual, and go test -v ends with the number of runs that have needed it.
 //
+// A schedule may split the cluster into sides, on which nodes restart and join (splits.go). After such a run, all nodes
+// must agree on the voters and serve again.
+//
 // It does not cover races between goroutines, the lease client's loop and the handover of buckets (tests of package
 // limiter), the wire format (limiter/lease), and the scripts (limiter/redis, with a real server).
 package sim
