@@ -106,7 +106,7 @@ func (l *Limiter) decide(now Instant, charges []Charge, d *Decision, onlyRefuse 
 		return false
 	}
 	if d.Admitted {
-		commitAll(now, charges, steps, d)
+		l.commitAll(now, charges, steps, d)
 		if l.leases != nil {
 			noteUses(steps)
 		}
@@ -346,7 +346,11 @@ func (s *step) takeBurst(r *Rule, now Instant, c int64, d *Decision) (ok, asked 
 }
 
 // commitAll spends what was reserved, except for holds, and fills in the quotas of an admitted request.
-func commitAll(now Instant, charges []Charge, steps []step, d *Decision) {
+func (l *Limiter) commitAll(now Instant, charges []Charge, steps []step, d *Decision) {
+	admitted := now
+	if d.waited.total > 0 {
+		admitted = l.clock() // counted from the request's arrival, its tokens would come back too early
+	}
 	for i := range charges {
 		ch := &charges[i]
 		s := &steps[i]
@@ -354,7 +358,7 @@ func commitAll(now Instant, charges []Charge, steps []step, d *Decision) {
 		switch s.state {
 		case reserved, burstTaken:
 			if ch.Hold.ID == 0 {
-				s.bucket.commit(ch.Rule, now, s.cost)
+				s.bucket.commit(ch.Rule, admitted, s.cost)
 			}
 		case done:
 		case charged, answered:
