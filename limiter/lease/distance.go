@@ -8,6 +8,9 @@ import "time"
 // longestRoundTrip bounds what is measured. A reply that takes longer has waited somewhere.
 const longestRoundTrip = 500 * time.Millisecond
 
+// regionRoundTrip is the longest round trip within one region. Beyond it, all takes of a recall would need seconds.
+const regionRoundTrip = 25 * time.Millisecond
+
 // distance is an estimate of a round trip; 0: none was measured.
 type distance time.Duration
 

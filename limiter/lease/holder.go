@@ -319,6 +319,9 @@ func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
 		h.push(l, true)
 	case recalling:
 		a.Outcome = Recalling
+		if h.cluster.RoundTrip() < regionRoundTrip {
+			l.askedMS = 0 // the authority has just answered, so the own share must not, however long the recall takes
+		}
 		h.await(now, l) // the bucket expects another answer, even if it had stopped waiting
 	case short:
 		a.Outcome, a.Wait = Exhausted, l.limit().duration(r.Wait)
