@@ -95,6 +95,9 @@ func (n *node) flush() {
 		node := n.node
 		w.after(time.Duration(max(0, at-n.clock().MonoNS)+1), func() {
 			if n.alive && !n.paused && n.node == node {
+				if n.clock().MonoNS < at {
+					n.againNS = 0 // the node's clock is slow, so the timer must be set again
+				}
 				n.flush()
 			}
 		})
