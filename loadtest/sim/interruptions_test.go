@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -15,13 +14,11 @@ const interruptionsShare = 0.04
 // load their journals, or a machine stands still.
 func TestInterruptionsKeepTheLimit(t *testing.T) {
 	long.Test(t)
-	for seed := range seeds(t, 2*len(interruptions), interruptionsShare) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			if err := playInterruptions(seed); err != nil {
-				t.Errorf("%s: %v", interruptionOf(seed).name, err)
-			}
-		})
-	}
+	eachSeed(t, 2*len(interruptions), interruptionsShare, func(t *testing.T, seed uint64) {
+		if err := playInterruptions(seed); err != nil {
+			t.Errorf("%s: %v", interruptionOf(seed).name, err)
+		}
+	})
 }
 
 // interruption is the fault of a run. It returns when the fault is over.
@@ -52,7 +49,7 @@ func playInterruptions(seed uint64) error {
 	defer c.close()
 	for range 4 {
 		t := c.addProbed(fault.window)
-		t.load = pick(c.dice, 0.3, 0.6, 1.5)
+		t.load = oneOf(c.dice, 0.3, 0.6, 1.5)
 		c.keepSending(t, busyFor)
 		if c.dice.IntN(2) == 0 { // then only a checkpoint has its last uses
 			c.after(c.between(5*time.Second, 15*time.Second), func() { t.load = 0 })
@@ -91,7 +88,7 @@ func playInterruptions(seed uint64) error {
 
 // addProbed adds a tenant that asks for more than its quota at the end.
 func (c *tenants) addProbed(window time.Duration) *tenant {
-	t := c.add(lease.Limit{Tokens: pick[int64](c.dice, 60, 450, 1000), Window: window})
+	t := c.add(lease.Limit{Tokens: oneOf[int64](c.dice, 60, 450, 1000), Window: window})
 	c.probed = append(c.probed, t)
 	return t
 }
@@ -114,7 +111,7 @@ func (c *tenants) giveUpUpgrade(n *node) {
 	t := c.add(lease.Limit{Tokens: 10_000, Window: time.Hour})
 	for i := range 5 {
 		if waits := c.ask(t, n); waits && i > 0 && !c.stormy {
-			c.fail(t, "request %d waits at node %d, which has given up an upgrade", i+1, n.id)
+			c.failFor(t, "request %d waits at node %d, which has given up an upgrade", i+1, n.id)
 		}
 		c.wait(200 * time.Millisecond)
 	}
@@ -186,7 +183,7 @@ func (c *tenants) suspend() {
 		for _, t := range c.probed[:2] {
 			t.load *= 4 // so the tokens of the sleeping node are wanted
 		}
-		c.wait(pick[time.Duration](c.dice, 5, 15, 30, 60, 70, 80) * time.Second)
+		c.wait(oneOf[time.Duration](c.dice, 5, 15, 30, 60, 70, 80) * time.Second)
 		if c.dice.IntN(3) > 0 {
 			for _, n := range c.nodes {
 				n.paused = true

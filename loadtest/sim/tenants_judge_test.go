@@ -139,7 +139,7 @@ func (c *tenants) judgeAdmission(t *tenant, n *node, own *edition) {
 		return fits(granted) || (granted.Has(leaseOfFormerLimit) && inLease)
 	})
 	if !passes {
-		c.fail(t, "node %d has admitted request %d since %v, of %d", n.id, count, sinceStart(t.keptFromNS), tokens)
+		c.failFor(t, "node %d has admitted request %d since %v, of %d", n.id, count, sinceStart(t.keptFromNS), tokens)
 	}
 	if !fits(excuse.All) {
 		own.inLeases[n]++
@@ -160,7 +160,9 @@ func (c *tenants) judgeRejection(t *tenant, n *node, own *edition, sentNS int64)
 	if c.faultSince(calmFromNS) {
 		return
 	}
-	editions := append(c.inForce(t), own)
+	earlier := t.editions[:slices.Index(t.editions, own)] // they explain nothing: a higher limit applies at once
+	editions := slices.DeleteFunc(c.inForce(t), func(e *edition) bool { return slices.Contains(earlier, e) })
+	editions = append(editions, own)
 	changed := slices.ContainsFunc(t.editions, func(e *edition) bool {
 		return e != own && e.heldNS > sentNS-int64(longest)
 	})
@@ -181,7 +183,7 @@ func (c *tenants) judgeRejection(t *tenant, n *node, own *edition, sentNS int64)
 			return slices.ContainsFunc(editions, func(e *edition) bool { return usedUp(e, granted) })
 		})
 		if !passes {
-			c.fail(t, "node %d has rejected a request of %v, with %d of %d used", n.id, sinceStart(sentNS),
+			c.failFor(t, "node %d has rejected a request of %v, with %d of %d used", n.id, sinceStart(sentNS),
 				t.admittedSince(c.windowBegins(own, sentNS)), own.Tokens)
 		}
 	})

@@ -71,26 +71,24 @@ func drawTenants(seed uint64, withRedis float64) *tenants {
 	dice := rand.New(rand.NewPCG(seed, 2))
 	c := startTenants(Options{
 		Seed: seed, Nodes: 3 + dice.IntN(3), Redis: dice.Float64() < withRedis, Available: dice.IntN(2) == 0,
-		Drift: pick(dice, 0, 400e-6),
+		Drift: oneOf(dice, 0, 400e-6),
 	})
 	if dice.IntN(2) == 0 {
 		c.stormy, c.mayShare = true, true
 		c.Calm = dice.IntN(2) == 0
-		c.Loss = pick(dice, 0, 0.02, 0.1)
-		c.Busy = pick[time.Duration](dice, 1, 5, 30) * time.Millisecond
-		c.Distance = pick[time.Duration](dice, 0, 0, 20, 150) * time.Millisecond
+		c.Loss = oneOf(dice, 0, 0.02, 0.1)
+		c.Busy = oneOf[time.Duration](dice, 1, 5, 30) * time.Millisecond
+		c.Distance = oneOf[time.Duration](dice, 0, 0, 20, 150) * time.Millisecond
 	}
 	return c
 }
-
-func pick[T any](dice *rand.Rand, of ...T) T { return of[dice.IntN(len(of))] }
 
 // between returns a random time.
 func (c *tenants) between(least, most time.Duration) time.Duration {
 	return least + time.Duration(c.dice.Int64N(int64(most-least)))
 }
 
-func (c *tenants) anyNode() *node { return pick(c.dice, c.nodes...) }
+func (c *tenants) anyNode() *node { return oneOf(c.dice, c.nodes...) }
 
 // setClocks corrects the nodes' wall clocks every second, as NTP does.
 func (c *tenants) setClocks() {
@@ -183,8 +181,8 @@ func (c *tenants) ask(t *tenant, n *node) (waits bool) {
 	return q.waits > 0
 }
 
-// fail ends the run, unless it has failed already.
-func (c *tenants) fail(t *tenant, format string, args ...any) {
+// failFor ends the run with the limits that a tenant has had.
+func (c *tenants) failFor(t *tenant, format string, args ...any) {
 	if c.Err != nil {
 		return
 	}
@@ -193,7 +191,7 @@ func (c *tenants) fail(t *tenant, format string, args ...any) {
 		limits += fmt.Sprintf("\n  from %v to %v on: %+v", sinceStart(slices.Min(e.knownNS)),
 			sinceStart(slices.Max(e.knownNS)), e.Limit)
 	}
-	c.Err = fmt.Errorf("%v, tenant %d: %s%s\n%d nodes, Redis %v, available %v, stormy %v", sinceStart(c.now), t.key,
+	c.fail("tenant %d: %s%s\n%d nodes, Redis %v, available %v, stormy %v", t.key,
 		fmt.Sprintf(format, args...), limits, c.Nodes, c.Redis, c.Available, c.stormy)
 }
 

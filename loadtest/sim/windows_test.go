@@ -14,13 +14,11 @@ const windowsShare = 0.04
 // Limits change their size, their window and its kind, while takes are in flight and other nodes have the former limit.
 func TestChangedWindowsKeepTheLimit(t *testing.T) {
 	long.Test(t)
-	for seed := range seeds(t, 4, windowsShare) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			if err := playWindows(seed); err != nil {
-				t.Error(err)
-			}
-		})
-	}
+	eachSeed(t, 4, windowsShare, func(t *testing.T, seed uint64) {
+		if err := playWindows(seed); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // One node's file has a window whose stamps have other ticks. The owners must convert what the other nodes report.
@@ -54,7 +52,7 @@ func playWindows(seed uint64) error {
 	defer c.close()
 	for range 6 {
 		t := c.add(c.anyLimit())
-		t.load = pick(c.dice, 0.7, 1.2, 2)
+		t.load = oneOf(c.dice, 0.7, 1.2, 2)
 		c.keepSending(t, longestWindow)
 		for range c.dice.IntN(4) {
 			c.after(c.between(0, changing), func() { c.changeLimit(t) })
@@ -74,7 +72,7 @@ func playWindows(seed uint64) error {
 
 // anyLimit returns a limit of up to eight requests a second, or of so many that leases stand.
 func (c *tenants) anyLimit() lease.Limit {
-	window := pick(c.dice, 10*time.Second, 30*time.Second, time.Minute, 100*time.Second, longestWindow)
+	window := oneOf(c.dice, 10*time.Second, 30*time.Second, time.Minute, 100*time.Second, longestWindow)
 	tokens := int64(window.Seconds() * (0.5 + 7.5*c.dice.Float64()))
 	if window >= 30*time.Second && c.dice.IntN(2) == 0 {
 		tokens = 400 + c.dice.Int64N(600)
@@ -88,7 +86,7 @@ func (c *tenants) changeLimit(t *tenant) {
 	switch c.dice.IntN(4) {
 	case 0:
 		limit.Window, limit.Fixed = was.Window, was.Fixed
-		limit.Tokens = max(5, min(was.Tokens*pick[int64](c.dice, 1, 2, 6, 8)/4, 2000))
+		limit.Tokens = max(5, min(was.Tokens*oneOf[int64](c.dice, 1, 2, 6, 8)/4, 2000))
 	case 1:
 		limit.Window, limit.Tokens, limit.Fixed = was.Window, was.Tokens, !was.Fixed
 	}
@@ -96,7 +94,7 @@ func (c *tenants) changeLimit(t *tenant) {
 	lag := databaseLag
 	if byFile := c.dice.IntN(3) > 0; byFile {
 		limit.Version = uint64(c.redis.clock().UnixNS / 1e6)
-		lag = pick(c.dice, 0, 5*time.Second, time.Hour, time.Hour)
+		lag = oneOf(c.dice, 0, 5*time.Second, time.Hour, time.Hour)
 	}
 	for _, n := range c.nodes { // these takes are in flight at the change
 		c.ask(t, n)
