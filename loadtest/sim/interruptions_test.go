@@ -66,6 +66,7 @@ func playInterruptions(seed uint64) error {
 		c.after(c.between(0, time.Second), func() { n.checkpoint(c.between(time.Millisecond, 400*time.Millisecond)) })
 	}
 	c.wait(c.between(0, 3*time.Second))
+	c.noteChange(noNode, "a fault begins:", fault.name)
 	fault.play(c)
 
 	c.clearUp()
@@ -83,7 +84,7 @@ func playInterruptions(seed uint64) error {
 		}
 	}
 	c.wait(time.Second)
-	return c.Err
+	return c.withHistory(c.Err)
 }
 
 // addProbed adds a tenant that asks for more than its quota at the end.
@@ -106,6 +107,7 @@ func (c *tenants) addCrowd() {
 // giveUpUpgrade lets a successor fail at once. The node must then serve from leases again: by the manual, a request of
 // a large quota waits only if it is the tenant's first at that node.
 func (c *tenants) giveUpUpgrade(n *node) {
+	c.noteChange(n.id, "begins", "an upgrade that fails")
 	n.failUpgrade(c.between(20*time.Millisecond, 200*time.Millisecond))
 	c.wait(time.Second)
 	t := c.add(lease.Limit{Tokens: 10_000, Window: time.Hour})

@@ -14,6 +14,7 @@ import (
 // The positions in tenantExcuses.
 const (
 	leaseOfFormerLimit = iota
+	cachedRejection
 	crashForgets
 	leaseWrittenOff
 	groupsReturnLate
@@ -22,6 +23,8 @@ const (
 
 var tenantExcuses = excuse.NewTally("the judge of changed limits and interruptions",
 	excuse.Rules("a lease outlasts another node's change", "as soon as a node next asks for tokens."),
+	excuse.Rules("a rejection outlasts another node's change", "A node that is rejecting a tenant asks again when "+
+		"quota comes back under the former limit, or when its own file changes."),
 	excuse.Rules("a crash forgets 1 %", "In `available`, its unreported requests are forgotten, about 1 % of a quota.",
 		"When all nodes are killed, they forget up to 1 % of a quota, plus the uses of the last 40 ms"),
 	excuse.Rules("strict: a dead node's lease is written off", "That happens to the lease of a node that dies, or that "+
@@ -148,7 +151,10 @@ func (c *tenants) judgeAdmission(t *tenant, n *node, own *edition) {
 
 // judgeRejection checks that a request, which has carried the limit own, found a quota used up. Requests that wait at
 // other nodes may have got the last tokens, so it looks a moment later.
-func (c *tenants) judgeRejection(t *tenant, n *node, own *edition, sentNS int64) {
+func (c *tenants) judgeRejection(t *tenant, n *node, own *edition, sentNS int64, waited bool) {
+	if waited {
+		t.rejectedBy[n] = c.inForce(t)
+	}
 	var longest time.Duration
 	for _, e := range t.editions {
 		longest = max(longest, e.Window)
@@ -160,9 +166,8 @@ func (c *tenants) judgeRejection(t *tenant, n *node, own *edition, sentNS int64)
 	if c.faultSince(calmFromNS) {
 		return
 	}
-	earlier := t.editions[:slices.Index(t.editions, own)] // they explain nothing: a higher limit applies at once
-	editions := slices.DeleteFunc(c.inForce(t), func(e *edition) bool { return slices.Contains(earlier, e) })
-	editions = append(editions, own)
+	inForce, cached := c.inForce(t), t.rejectedBy[n]
+	editions := t.editions[slices.Index(t.editions, own):] // no earlier one, because a higher limit applies at once
 	changed := slices.ContainsFunc(t.editions, func(e *edition) bool {
 		return e != own && e.heldNS > sentNS-int64(longest)
 	})
@@ -180,7 +185,10 @@ func (c *tenants) judgeRejection(t *tenant, n *node, own *edition, sentNS int64)
 	}
 	c.after(c.inFlight(), func() {
 		passes := c.needs.Check(func(granted excuse.Set) bool {
-			return slices.ContainsFunc(editions, func(e *edition) bool { return usedUp(e, granted) })
+			return slices.ContainsFunc(editions, func(e *edition) bool {
+				stillCached := granted.Has(cachedRejection) && slices.Contains(cached, e)
+				return (e == own || slices.Contains(inForce, e) || stillCached) && usedUp(e, granted)
+			})
 		})
 		if !passes {
 			c.failFor(t, "node %d has rejected a request of %v, with %d of %d used", n.id, sinceStart(sentNS),

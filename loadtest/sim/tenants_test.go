@@ -39,6 +39,7 @@ type tenant struct {
 	load     float64            // its requests as a share of its newest limit
 	quietNS  int64              // until when it sends none
 
+	rejectedBy map[*node][]*edition // the limits in force when a request last waited in vain at each node
 	admittedNS []int64
 	keptFromNS int64 // earlier admissions have left a window that was in force
 	lastUses   int64 // admissions that crashes may have forgotten because they were recent
@@ -110,7 +111,9 @@ func (c *tenants) clearUp() {
 
 // add adds a tenant that sends no requests yet.
 func (c *tenants) add(limit lease.Limit) *tenant {
-	t := &tenant{key: len(c.all), has: map[*node]*edition{}, hasNS: map[*node]int64{}}
+	t := &tenant{
+		key: len(c.all), has: map[*node]*edition{}, hasNS: map[*node]int64{}, rejectedBy: map[*node][]*edition{},
+	}
 	c.all = append(c.all, t)
 	c.change(t, limit, 0)
 	return t
@@ -125,6 +128,9 @@ func (c *tenants) change(t *tenant, limit lease.Limit, lag time.Duration) *node 
 	first := c.anyNode()
 	e.knownNS[first.id] = c.now
 	t.editions = append(t.editions, e)
+	if len(t.editions) > 1 {
+		c.noteChange(first.id, "gets a limit:", limit)
+	}
 	return first
 }
 
@@ -170,7 +176,7 @@ func (c *tenants) ask(t *tenant, n *node) (waits bool) {
 		if admitted {
 			c.judgeAdmission(t, n, e)
 		} else {
-			c.judgeRejection(t, n, e, sentNS)
+			c.judgeRejection(t, n, e, sentNS, q.waits > 0)
 		}
 		if q.waits > 0 && tellsAuthority && !c.stormy {
 			e.heardNS = c.now

@@ -67,7 +67,7 @@ func playWindows(seed uint64) error {
 		c.wait(recoversWithin)
 	}
 	c.wait(longestWindow + 20*time.Second)
-	return c.Err
+	return c.withHistory(c.Err)
 }
 
 // anyLimit returns a limit of up to eight requests a second, or of so many that leases stand.
