@@ -58,7 +58,8 @@ func (l *lease) changeLimit(now Instant, limit Limit) {
 	if was.Window == 0 {
 		return
 	}
-	l.newLimit = l.newLimit || limit.Tokens != was.Tokens || limit.Window != was.Window || limit.Version > was.Version
+	otherWindow := limit.Window != was.Window || limit.Fixed != was.Fixed
+	l.newLimit = l.newLimit || limit.Tokens != was.Tokens || otherWindow || limit.Version > was.Version
 	l.exhausted = l.exhausted && limit.Tokens <= was.Tokens
 	l.pool = max(0, l.pool+limit.Tokens-was.Tokens)
 	if l.tally != nil {

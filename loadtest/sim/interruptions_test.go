@@ -84,7 +84,7 @@ func playInterruptions(seed uint64) error {
 		}
 	}
 	c.wait(time.Second)
-	return c.withHistory(c.Err)
+	return c.Err
 }
 
 // addProbed adds a tenant that asks for more than its quota at the end.

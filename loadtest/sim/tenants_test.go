@@ -187,7 +187,7 @@ func (c *tenants) ask(t *tenant, n *node) (waits bool) {
 	return q.waits > 0
 }
 
-// failFor ends the run with the limits that a tenant has had.
+// failFor ends the run with the limits that a tenant has had, and the events until now.
 func (c *tenants) failFor(t *tenant, format string, args ...any) {
 	if c.Err != nil {
 		return
@@ -199,6 +199,7 @@ func (c *tenants) failFor(t *tenant, format string, args ...any) {
 	}
 	c.fail("tenant %d: %s%s\n%d nodes, Redis %v, available %v, stormy %v", t.key,
 		fmt.Sprintf(format, args...), limits, c.Nodes, c.Redis, c.Available, c.stormy)
+	c.Err = c.withHistory(c.Err)
 }
 
 func sinceStart(atNS int64) time.Duration {

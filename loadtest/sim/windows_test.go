@@ -43,6 +43,27 @@ func TestNodesWithDifferentWindowsShareOneCount(t *testing.T) {
 	}
 }
 
+// The quota is used up in the sliding window, but not in the fixed one of another tier.
+func TestAReplyAboutTheSlidingWindowRejectsNothingInTheFixedOne(t *testing.T) {
+	c := startTenants(Options{Nodes: 3, Redis: true})
+	defer c.close()
+	limit := lease.Limit{Tokens: 10, Window: time.Minute}
+	x := c.add(limit)
+	for range limit.Tokens {
+		c.ask(x, c.nodes[0])
+		c.wait(time.Second)
+	}
+	c.wait(time.Minute + time.Second - c.elapsed()) // a minute of the wall clock has just begun
+	c.ask(x, c.nodes[1])
+	limit.Fixed = true
+	c.change(x, limit, 0)
+	c.ask(x, c.nodes[1])
+	c.wait(time.Second)
+	if c.Err != nil {
+		t.Error(c.Err)
+	}
+}
+
 // longestWindow is above 100 s, from where on stamps have longer ticks.
 const longestWindow = 140 * time.Second
 
@@ -67,7 +88,7 @@ func playWindows(seed uint64) error {
 		c.wait(recoversWithin)
 	}
 	c.wait(longestWindow + 20*time.Second)
-	return c.withHistory(c.Err)
+	return c.Err
 }
 
 // anyLimit returns a limit of up to eight requests a second, or of so many that leases stand.
