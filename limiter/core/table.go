@@ -188,6 +188,7 @@ func (g *Table) Serve(now Stamp, l Limit, t Take, maxRuns int) (r Reply, ok bool
 		return Reply{}, false
 	}
 	g.merge(now, l, row, t, maxRuns)
+	g.Expire(now, l) // the incarnation may have a longer window
 	row.seq, row.seen = t.Seq, now
 	row.writtenOff = false
 	var reported *tableRow

@@ -69,23 +69,44 @@ func TestTheScriptIsTheTable(t *testing.T) {
 	}
 }
 
-// While their files differ, the nodes' takes have different ticks, and the script converts the log for each of them.
-func TestAlternatingTicksDelayNoUses(t *testing.T) {
+// A node whose file has a longer window presents uses that have left the table's window.
+func TestUsesBeyondTheWindowTakeNoQuota(t *testing.T) {
 	long.Test(t)
-	ctx := context.Background()
+	h := newHistory(t)
+	h.limit = lease.Limit{Tokens: 10, Window: 10 * time.Second}
+	h.table = core.Table{TermID: 7}
+	node := &core.Holder{Self: 1 << 32, TermID: 7}
+	node.AddUngranted(10)
+	now, _ := h.coreLimit()
+	node.Use(now-20_000, 10, core.MaxRuns)
+	h.serve(node.FullTake(now, 1), node)
+	if node.Tokens() == 0 {
+		t.Error("nothing is granted, although the window is empty")
+	}
+}
+
+// newHistory returns a history whose Redis grants, and whose clock stands still.
+func newHistory(t *testing.T) *history {
 	server := redistest.Start(t)
 	old := take
 	take = atClock(script.Take)
 	t.Cleanup(func() { take = old })
 	c := New(conf.Redis{Addresses: []string{server.Address}, Timeout: conf.Duration(5 * time.Second)}, Options{})
-	defer c.Close()
-	connections(c).HSet(ctx, c.register(0), map[string]any{"epoch": 7, "open": 0, "since": 0, "quorate": 1 << 50})
-	const nowSec = 1_800_000_000
-	connections(c).RPush(ctx, "clock", nowSec, 3500)
+	t.Cleanup(func() { c.Close() })
+	h := &history{t: t, c: c, ctx: context.Background(), now: 100_000_003_500}
+	connections(c).HSet(h.ctx, c.register(0), map[string]any{"epoch": 7, "open": 0, "since": 0, "quorate": 1 << 50})
+	connections(c).RPush(h.ctx, "clock", h.now/1_000_000, h.now%1_000_000)
+	return h
+}
 
+// While their files differ, the nodes' takes have different ticks, and the script converts the log for each of them.
+func TestAlternatingTicksDelayNoUses(t *testing.T) {
+	long.Test(t)
+	h := newHistory(t)
+	edited := uint64(h.now / 1000)
 	limits := []lease.Limit{
-		{Tokens: 10, Window: time.Minute, Version: nowSec * 1000},
-		{Tokens: 10, Window: time.Hour, Version: nowSec*1000 - 1},
+		{Tokens: 10, Window: time.Minute, Version: edited},
+		{Tokens: 10, Window: time.Hour, Version: edited - 1},
 	}
 	var reset time.Duration
 	for i := range 201 {
@@ -93,7 +114,7 @@ func TestAlternatingTicksDelayNoUses(t *testing.T) {
 			From: 1 << 32, TermID: 7, Seq: uint64(i + 1), Want: core.ReportOnly,
 			Row: core.Row{Granted: 1, Used: 1}, Uses: []core.Uses{{N: 1}}, Complete: true,
 		}}
-		results, err := c.Execute(ctx, []lease.Call{call})
+		results, err := h.c.Execute(h.ctx, []lease.Call{call})
 		if err != nil {
 			t.Fatal(err)
 		}

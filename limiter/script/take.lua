@@ -120,10 +120,14 @@ local function serve(bucket, term, me, arg)
   local recent = math.floor(60000000 / unit)
 
   -- Expire.
-  local used, first = 0, 1
-  while first <= #log and log[first] + span <= now do first = first + 2 end
-  if first > 1 then log = {unpack(log, first)} end
+  local used = 0
   for i = 2, #log, 2 do used = used + log[i] end
+  local function expire() -- core.Log.Expire
+    local first = 1
+    while first <= #log and log[first] + span <= now do used, first = used - log[first + 1], first + 2 end
+    if first > 1 then log = {unpack(log, first)} end
+  end
+  expire()
 
   local function put(at, n) -- core.Log.Put
     if n <= 0 then return end
@@ -282,6 +286,7 @@ local function serve(bucket, term, me, arg)
     save(row, row)
     return 'old'
   end
+  expire() -- the incarnation may have a longer window
   row[4], row[5], row[8] = arg[3], now, nil
 
   local want, verdict = arg[7], 'served'

@@ -27,8 +27,9 @@ var tenantExcuses = excuse.NewTally("the judge of changed limits and interruptio
 		"quota comes back under the former limit, or when its own file changes."),
 	excuse.Rules("a crash forgets 1 %", "In `available`, its unreported requests are forgotten, about 1 % of a quota.",
 		"When all nodes are killed, they forget up to 1 % of a quota, plus the uses of the last 40 ms"),
-	excuse.Rules("strict: a dead node's lease is written off", "That happens to the lease of a node that dies, or that "+
-		"is stopped or upgraded while the authority is overloaded.",
+	excuse.Rules("strict: a dead node's lease is written off",
+		"That happens to the lease of a node that dies, or that is stopped or upgraded while the authority is "+
+			"overloaded.",
 		"`strict` also writes off up to 1 %, or the whole leases if Redis has kept the counts",
 		"It also writes off the whole leases if the first node that starts finds an empty Redis."),
 	excuse.Rules("a group of uses comes back with its last", "A group's quota comes back with its last request, so a "+
