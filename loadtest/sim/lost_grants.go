@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"sluice/limiter/core"
 	"sluice/limiter/lease"
 )
 
@@ -12,10 +13,12 @@ import (
 // both nodes with the copies.
 type grant struct {
 	key      lease.Key
+	reply    core.Reply
 	tokens   int64
+	node     *node // that got it
 	atNS     int64
 	identity uint64  // of Redis
-	knowers  []*node // the node that got it, and those that it could send a copy
+	keepers  []*node // to which the node could send a copy
 	trusting []*node // the running nodes that cannot know yet that this node is cut off, if it is
 }
 
@@ -23,15 +26,19 @@ type grant struct {
 // votes there have expired. The gossip notes a contact only at every third tick.
 const noticedAfter = lease.QuorumFor + 3*lease.TickEvery
 
-// noteGrant notes a grant of a Redis to a node, in a run with a schedule of faults.
-func (s *Simulation) noteGrant(r *redis, n *node, k lease.Key, tokens int64) {
+// copiedWithin is how long a copy may take to arrive, if messages are lost and it is repeated.
+const copiedWithin = time.Second
+
+// noteGrant notes a grant of a Redis, in a run with a schedule of faults.
+func (s *Simulation) noteGrant(r *redis, k lease.Key, reply core.Reply, tokens int64) {
 	if len(s.Faults) == 0 {
 		return
 	}
-	g := grant{key: k, tokens: tokens, atNS: s.now, identity: r.identity}
+	n := s.nodes[reply.To>>32-1]
+	g := grant{key: k, reply: reply, tokens: tokens, node: n, atNS: s.now, identity: r.identity}
 	for _, o := range s.nodes {
-		if o == n || (o.node.KeepsCopy(k) && n.inTouchWith(o)) {
-			g.knowers = append(g.knowers, o)
+		if o.node.KeepsCopy(k) && n.inTouchWith(o) {
+			g.keepers = append(g.keepers, o)
 		}
 		if o.alive && time.Duration(s.now-o.seen[n.id]) <= noticedAfter+s.Distance {
 			g.trusting = append(g.trusting, o)
@@ -71,7 +78,7 @@ func (s *Simulation) passGrants(o *node, byOwners bool) {
 		case !s.mayCount(g):
 		case !passes:
 			inRedis = append(inRedis, g)
-		case !slices.ContainsFunc(g.knowers, o.inTouchWith):
+		case !o.canLearn(g):
 			s.lostGrants = append(s.lostGrants, g)
 		case !byOwners:
 			g.identity = o.server.identity
@@ -79,6 +86,16 @@ func (s *Simulation) passGrants(o *node, byOwners bool) {
 		}
 	}
 	s.grants = inRedis
+}
+
+// canLearn reports whether n reaches the node that got a grant, or one that must have a copy. If that node fell silent
+// just after the grant, only a copy that has arrived counts.
+func (n *node) canLearn(g grant) bool {
+	hadTime := time.Duration(n.seen[g.node.id]-g.atNS) > copiedWithin+n.w.Distance
+	knows := func(o *node) bool {
+		return n.inTouchWith(o) && (hadTime || o.node.CopiedRow(g.key, g.reply.To).Granted >= g.reply.Granted)
+	}
+	return n.inTouchWith(g.node) || slices.ContainsFunc(g.keepers, knows)
 }
 
 // lostTokens is the sum of a key's lost grants that may have been spent in the trailing window.

@@ -176,7 +176,7 @@ func (r *redis) take(c *lease.Call) (out lease.Result) {
 	before := max(g.Row(take.From).Granted, take.Row.Granted)
 	reply, ok := g.Serve(limit.Stamp(now), limitOf(limit, now), take, core.MaxRuns)
 	if granted := reply.Granted - before; granted > 0 {
-		r.w.noteGrant(r, r.w.nodes[take.From>>32-1], c.Key, granted)
+		r.w.noteGrant(r, c.Key, reply, granted)
 	}
 	for _, ticks := range []*core.Stamp{&reply.Wait, &reply.Reset} {
 		*ticks = core.Stamp(core.CeilDiv(int64(*ticks)*int64(limit.Tick()), int64(c.Limit.Tick())))
