@@ -101,6 +101,18 @@ func TestFoundRoughLives(t *testing.T) {
 	playWithSaves(t, abandoned)
 }
 
+func TestFoundLivesInTheirWeather(t *testing.T) {
+	long.Test(t)
+	// a stopping node gave up on Redis after two late replies, and its last uses were forgotten
+	playInItsWeather(t, life.Short(1799147674758026))
+	// a node missed the message that made it a voter
+	playInItsWeather(t, life.Short(1799146994697207))
+	// an old token met a node that had not heard of the higher tier, while the others held leases of it
+	playInItsWeather(t, life.Short(1799146813168998))
+	// Redis takes over the lease of a node that has lost its disk, and frees it two seconds later
+	playInItsWeather(t, life.Rough(1799149313918575))
+}
+
 func TestFoundTriples(t *testing.T) {
 	long.Test(t)
 	all := life.Triples(0)

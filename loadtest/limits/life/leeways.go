@@ -69,6 +69,17 @@ var leeways = []leeway{
 		},
 	},
 	{
+		excuse.Rules("default: a lost lease while Redis takes over", deadLeaseIsHeld,
+			"That wait can begin anew when nodes come or go, or the authority changes."),
+		func(x *exchange, b *bounds) {
+			if !x.g.strict && x.g.is(AddRedis, MoveRedis) {
+				for _, lost := range x.g.lostLeases {
+					b.least -= lost * x.g.oneLease(x.a)
+				}
+			}
+		},
+	},
+	{
 		excuse.Rules("default: the lease of a node that left in a storm", deadLeaseIsHeld, lossIsOverload),
 		func(x *exchange, b *bounds) {
 			if !x.g.strict {
