@@ -21,6 +21,31 @@ func TestInterruptionsKeepTheLimit(t *testing.T) {
 	})
 }
 
+// A machine sleeps until the write-off of its lease has ended. When it wakes up, Redis has no majority, so the node
+// does not notice its fence, and asks as the incarnation that it was.
+func TestANodeWhoseLeaseWasReclaimedStartsAnew(t *testing.T) {
+	c := startTenants(Options{Nodes: 3, Redis: true})
+	defer c.close()
+	x, sleeper := c.add(lease.Limit{Tokens: 1000, Window: 20 * time.Second}), c.nodes[0]
+	c.ask(x, sleeper)
+	c.wait(time.Second)
+	c.during(func() {
+		sleeper.paused = true
+		x.load = 2
+		c.keepSending(x, busyFor)
+		c.wait(time.Minute)
+		c.nodes[1].paused, c.nodes[2].paused = true, true
+		c.wait(3 * time.Second)
+		sleeper.paused = false
+		c.wait(time.Second)
+		c.nodes[1].paused, c.nodes[2].paused = false, false
+	})
+	c.wait(recoversWithin + 30*time.Second)
+	if verdicts := sleeper.node.Counts().Reclaimed; verdicts != 1 || c.Err != nil {
+		t.Errorf("%d verdicts Reclaimed, want 1: %v", verdicts, c.Err)
+	}
+}
+
 // interruption is the fault of a run. It returns when the fault is over.
 type interruption struct {
 	name      string
@@ -205,14 +230,18 @@ func (c *tenants) suspend() {
 }
 
 // stallReply keeps a reply of Redis from a node for seconds. Redis loses its data meanwhile, so a new term begins.
+// If it is also down for a while, owners take over and hand back, and the node hears of these terms before the reply.
 func (c *tenants) stallReply() {
 	c.mayShare = true
 	c.during(func() {
-		n, stall := c.anyNode(), c.between(time.Second, 15*time.Second)
+		n, stall := c.anyNode(), c.between(time.Second, 20*time.Second)
 		n.stall = stall
 		c.ask(c.addProbed(time.Hour), n)
 		c.wait(c.between(0, time.Second))
 		c.redis.forget()
+		c.redis.up = false
+		c.wait(oneOf(c.dice, 0, 3*time.Second, 3*time.Second))
+		c.redis.up = true
 		c.wait(stall)
 	})
 }
