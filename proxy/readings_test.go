@@ -10,8 +10,6 @@ import (
 	"testing"
 
 	"sluice/internal/issuer"
-	"sluice/internal/issuer/providertest"
-	"sluice/proxy/router"
 )
 
 // sendPath sends a target as it is, and returns the status and the target that the service got.
@@ -98,43 +96,6 @@ routes:
 	} {
 		if status, got := g.sendPath(c.target); status != c.want || status == 200 && got != c.target {
 			t.Errorf("%s: status %d, want %d; the service got %q", c.target, status, c.want, got)
-		}
-	}
-}
-
-// A service that reads /staff/a%2Fb as one name would run its handler for the session of another login.
-func TestASecondReadingDoesNotChooseTheLogin(t *testing.T) {
-	provider := providertest.Start(t)
-	g := newFixture(t, http.HandlerFunc(seen), `
-limits: {anonymous: {requests: 1000}}
-routes:
-  - {name: shop, path: /*, service: app}
-  - {name: staff, path: "/staff/{id}", service: app}
-  - {name: api, path: "/api/{id}", service: app}
-  - {name: maybe, path: /maybe/*, service: app, auth: optional}
-  - {name: notes, path: "/maybe/notes/{id}", service: app, auth: optional}
-  - {path: "/open/{id}", service: app, auth: optional}
-  - {path: "/public/{id}", service: app, auth: none}
-`)
-	logins := fmt.Sprintf(`auth:
-  logins:
-    shop: {issuer: %[1]q, client_id: web, client_secret: secret, routes: [shop, maybe]}
-    staff: {issuer: %[1]q, client_id: web, client_secret: secret, routes: [staff, notes], path: /staff-login}
-`, provider.URL())
-	g.apply(strings.Replace(g.text, "auth:\n", logins, 1))
-	const ambiguous = ""
-	for path, want := range map[string]string{
-		"/staff/a%2Fb": ambiguous, "/staff;x/a": ambiguous, "/maybe/notes;x/a": ambiguous,
-		"/api/a%2Fb": "api", "/api;x/a": "api", // the route without a login is the stricter one
-		"/open/a%2Fb": "shop", "/public/a%2Fb": "shop", "/items/a%2Fb": "shop", "/staff/a;x": "staff",
-	} {
-		var m router.Match
-		s, got := g.current.Load(), ambiguous
-		if outcome, _ := s.findRoutes("a", path, http.MethodGet, nil, &m); outcome != router.Ambiguous {
-			got = s.routes[m.Candidates()[0]].name
-		}
-		if got != want {
-			t.Errorf("%s has the route %q, want %q", path, got, want)
 		}
 	}
 }

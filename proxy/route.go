@@ -112,25 +112,13 @@ func (s *snapshot) findRoutes(host, path, method string, h http.Header, m *route
 	found := m.Candidates()[0]
 	own, others := &s.doc.Routes[found], &s.doc.Routes[other]
 	switch {
-	case takesOver(others, own, cause) && s.keepsLoginOf(other, found):
+	case takesOver(others, own, cause):
 		m.Swap()
 		return router.Found, s.routes[found]
-	case !s.keepsLoginOf(found, other):
 	case covers(own, others, false), cause == router.ByRoot && others.AddsNothingTo(own):
 		return router.Found, s.routes[other]
 	}
 	return router.Ambiguous, nil
-}
-
-// keepsLoginOf reports whether route a admits no session that route b would reject. The login is no setting of a route,
-// so [covers] does not compare it.
-func (s *snapshot) keepsLoginOf(a, b int) bool {
-	login, other := s.routes[a].access.Login, &s.doc.Routes[b]
-	if login == s.routes[b].access.Login || other.Auth == "none" {
-		return true
-	}
-	admitsAnybody := other.Auth == "optional" && len(other.Require) == 0 && other.Allow == "" && other.Authorizer == ""
-	return s.doc.Routes[a].Auth == "required" && (login == nil || admitsAnybody)
 }
 
 // takesOver reports whether the route of another reading serves a request in place of its own route.

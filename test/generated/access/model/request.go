@@ -118,11 +118,20 @@ func Decide(w World, r Request, c Caller) []Verdict {
 	literal := decide(w, Literal(r), c)
 	for _, reading := range [][]Verdict{verdicts, literal} {
 		unrouted := slices.Contains(reading, Verdict{Reason: noRoute})
-		if !Reaches(reading) && !unrouted {
-			return reading
+		if Reaches(reading) || unrouted {
+			continue
 		}
+		if c.Credential == Session && (passesAnonymously(verdicts) || passesAnonymously(literal)) {
+			// One route has another login, and ignores the session. Both then judge an anonymous caller.
+			return slices.Concat(reading, Decide(w, r, Caller{Credential: None}))
+		}
+		return reading
 	}
 	return slices.Concat(verdicts, literal, reject("two readings"))
+}
+
+func passesAnonymously(verdicts []Verdict) bool {
+	return slices.ContainsFunc(verdicts, func(v Verdict) bool { return v.Service != "" && v.Subject == "" })
 }
 
 // HostMatches reports whether a name is the pattern, or below its wildcard. An empty pattern matches all names.
