@@ -12,9 +12,6 @@ import (
 	"sluice/limiter/lease"
 )
 
-// budgetsShare is the share of TestHoldsAndBurstsKeepTheirLimits in a long run.
-const budgetsShare = 0.04
-
 // budget describes a run in which one tenant has a budget, whose requests hold an estimate, and maybe a burst limit.
 type budget struct {
 	Options

@@ -16,6 +16,13 @@
 // carries. The exceptions to the limit are rows in judge.go, and those of single tests in excuses_test.go. Each quotes
 // the manual, and go test -v ends with the number of runs that have needed it.
 //
+// Nodes also check invariants during the run (invariants.go). A failure ends with the last events (history.go), and with
+// the command that repeats it.
+//
+// A life (loadtest/limits/life) is a series of operations with an exact ledger. Each draws its weather from its seed:
+// delay, loss, late replies of Redis and drift of clocks (weather_test.go). A third of them have no storms, because
+// only those must be exact at every moment.
+//
 // A schedule may split the cluster into sides, on which nodes restart and join (splits.go). After such a run, all nodes
 // must agree on the voters and serve again.
 //

@@ -221,7 +221,7 @@ func TestStrictGoesOnAfterAMajorityIsGone(t *testing.T) {
 
 // Each stop and each crash of a schedule begins with a drain instead, during which the node still gets requests.
 func TestDrainsOutlastRandomFaults(t *testing.T) {
-	for s := range seeds(t, 3, drainsShare) {
+	eachSeed(t, 3, drainsShare, func(t *testing.T, s uint64) {
 		o := schedule(s)
 		o.Available = s%2 == 1
 		o.Plain = nil // they would pass copies on like this version, but could not say that they are leaving
@@ -233,5 +233,5 @@ func TestDrainsOutlastRandomFaults(t *testing.T) {
 		if r := Run(o); r.Err != nil || r.Admitted == 0 {
 			t.Errorf("%v\n%+v", r.Err, o)
 		}
-	}
+	})
 }

@@ -12,7 +12,7 @@ import (
 // keys before it is complete. The available mode allows twice the limit during faults, but these are none.
 func TestSingleKeysAreGrantedExactly(t *testing.T) {
 	long.Test(t)
-	for s := range seeds(t, 3, singleKeysShare) {
+	eachSeed(t, 3, singleKeysShare, func(t *testing.T, s uint64) {
 		rnd := rand.New(rand.NewPCG(s, 85))
 		const held, rounds, busy = 2000, 4, 8
 		o := Options{
@@ -66,7 +66,7 @@ func TestSingleKeysAreGrantedExactly(t *testing.T) {
 				t.Errorf("seed %d: key %d has %d admissions, want %d; %d from own shares", s, k, got, o.Limit, lent)
 			}
 		}
-	}
+	})
 }
 
 // One node asks for whole quotas before the others have presented their leases of them.

@@ -8,8 +8,6 @@ import (
 	"sluice/limiter/lease"
 )
 
-const interruptionsShare = 0.04
-
 // Nodes write checkpoints and give up upgrades, which costs no quota. Meanwhile there is one fault: processes crash and
 // load their journals, or a machine stands still.
 func TestInterruptionsKeepTheLimit(t *testing.T) {

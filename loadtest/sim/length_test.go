@@ -2,7 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"iter"
 	"runtime"
 	"runtime/debug"
 	"testing"
@@ -13,20 +12,24 @@ import (
 
 // The generators' shares of a long run, which add up to 1.
 const (
-	triplesShare    = 0.15
-	shortLivesShare = 0.15
-	livesShare      = 0.12
-	roughLivesShare = 0.14
-	monthsShare     = 0.05
-	strictShare     = 0.08
-	availableShare  = 0.10
-	recoveryShare   = 0.05
-	drainsShare     = 0.04
-	rollCallsShare  = 0.03
-	calendarShare   = 0.03
-	overdraftsShare = 0.02
-	singleKeysShare = 0.03
-	sameRunShare    = 0.01
+	triplesShare       = 0.13
+	shortLivesShare    = 0.14
+	livesShare         = 0.09
+	roughLivesShare    = 0.11
+	monthsShare        = 0.03
+	strictShare        = 0.06
+	availableShare     = 0.06
+	splitsShare        = 0.10
+	budgetsShare       = 0.05
+	windowsShare       = 0.04
+	interruptionsShare = 0.04
+	recoveryShare      = 0.03
+	drainsShare        = 0.03
+	rollCallsShare     = 0.02
+	calendarShare      = 0.02
+	overdraftsShare    = 0.02
+	singleKeysShare    = 0.02
+	sameRunShare       = 0.01
 )
 
 // onTwoCores lets a generator run beside another one in a long run, and returns its share of the time on its core.
@@ -37,12 +40,8 @@ func onTwoCores(t *testing.T, share float64) float64 {
 	return share * float64(min(2, runtime.GOMAXPROCS(0)))
 }
 
-// seeds returns the seeds of a generator. A short run has count of them, from 0 on.
-func seeds(t *testing.T, count int, share float64) iter.Seq[uint64] {
-	return long.Seeds(t, long.Plan{Count: count, Share: onTwoCores(t, share)})
-}
-
-// eachSeed plays each seed of a generator as a subtest. Every failure logs the command that repeats it.
+// eachSeed plays each seed of a generator as a subtest. A short run has count of them, from 0 on. Every failure logs
+// the command that repeats it.
 func eachSeed(t *testing.T, count int, share float64, play func(t *testing.T, seed uint64)) {
 	generator := t
 	for seed := range long.SharedSeeds(long.Plan{Count: count, Share: onTwoCores(t, share)}) {

@@ -165,10 +165,9 @@ func TestRedisIsEmptiedWhileAllNodesAreStopped(t *testing.T) {
 // Four seeds in a row are both modes, with and without Redis.
 func TestMonths(t *testing.T) {
 	long.Test(t)
-	for s := range seeds(t, 4, monthsShare) {
-		processes := long.Size(32, 32<<(s/4%3))
-		t.Run(fmt.Sprint(s), func(t *testing.T) { playMonth(t, s, processes) })
-	}
+	eachSeed(t, 4, monthsShare, func(t *testing.T, s uint64) {
+		playMonth(t, s, long.Size(32, 32<<(s/4%3)))
+	})
 }
 
 // The seed chooses the mode, and whether there is Redis.

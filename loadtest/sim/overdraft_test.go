@@ -22,11 +22,11 @@ func TestOverdraftsCount(t *testing.T) {
 
 // Whatever fails, rows with overdrafts stay in balance, and no token is granted twice.
 func TestOverdraftsOutlastRandomFaults(t *testing.T) {
-	for s := range seeds(t, 1, overdraftsShare) {
+	eachSeed(t, 1, overdraftsShare, func(t *testing.T, s uint64) {
 		o := schedule(s)
 		o.Overdraw, o.Available = 3, s%2 == 1
 		if r := Run(o); r.Err != nil || r.Admitted == 0 {
 			t.Errorf("%v\n%+v", r.Err, o)
 		}
-	}
+	})
 }

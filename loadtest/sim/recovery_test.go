@@ -11,9 +11,9 @@ import (
 // A window after the faults of a schedule, a tenant gets exactly its quota again, in both modes.
 func TestRandomFaultsLeaveNothingBehind(t *testing.T) {
 	long.Test(t)
-	for n := range seeds(t, 2, recoveryShare) {
+	eachSeed(t, 2, recoveryShare, func(t *testing.T, n uint64) {
 		checkRecovery(t, n)
-	}
+	})
 	checkRecovery(t, 1798689538000197) // a waiting request is admitted just after the repair
 }
 

@@ -11,7 +11,7 @@ import (
 // In clusters of eight nodes or more, roll calls stand in for most pings between the faults.
 func TestRandomFaultsKeepTheBoundsWithRollCalls(t *testing.T) {
 	long.Test(t)
-	for s := range seeds(t, 1, rollCallsShare) {
+	eachSeed(t, 1, rollCallsShare, func(t *testing.T, s uint64) {
 		o := schedule(s)
 		rnd := rand.New(rand.NewPCG(s, 78))
 		o.Nodes = 8 + rnd.IntN(3)
@@ -23,7 +23,7 @@ func TestRandomFaultsKeepTheBoundsWithRollCalls(t *testing.T) {
 		if r := Run(o); r.Err != nil {
 			t.Errorf("%v\n%+v", r.Err, o)
 		}
-	}
+	})
 }
 
 // Whole nodes, with terms and with or without Redis, come to rest in roll calls.

@@ -9,8 +9,6 @@ import (
 	"sluice/limiter/lease"
 )
 
-const windowsShare = 0.04
-
 // Limits change their size, their window and its kind, while takes are in flight and other nodes have the former limit.
 func TestChangedWindowsKeepTheLimit(t *testing.T) {
 	long.Test(t)
