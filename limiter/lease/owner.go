@@ -217,7 +217,7 @@ func (t *tables) of(now Instant, key Key, limit Limit) *keyTable {
 
 // merge adds what the rows of an item know to the table of its key.
 func (t *tables) merge(now Instant, it Item) {
-	k := t.of(now, it.Key, it.Limit)
+	k := t.of(now, it.Key, t.limitForRows(it))
 	if it.Limit.Tick() != k.limit().Tick() {
 		it.Rows = slices.Clone(it.Rows)
 		for i := range it.Rows {
@@ -226,6 +226,22 @@ func (t *tables) merge(now Instant, it Item) {
 	}
 	tick, limit := k.at(now)
 	k.MergeRows(tick, limit, it.Rows, core.MaxRuns)
+}
+
+// limitForRows returns the limit with which the rows of an item are merged. They may be from a journal or a copy that is
+// older than a change of tier, which has no version. Their limit must then not make the table forget uses. The next take
+// brings the right one.
+func (t *tables) limitForRows(it Item) Limit {
+	k := t.get(it.Key)
+	if k == nil {
+		return it.Limit
+	}
+	was := k.limit()
+	forgetsSooner := it.Limit.Window < was.Window || (it.Limit.Fixed && !was.Fixed)
+	if forgetsSooner && it.Limit.Version == was.Version {
+		return was
+	}
+	return it.Limit
 }
 
 // learn stores the copy of a take that an authority has answered, and of what the reply has granted.

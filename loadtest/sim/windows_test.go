@@ -19,6 +19,14 @@ func TestChangedWindowsKeepTheLimit(t *testing.T) {
 	})
 }
 
+func TestFoundChangesOfWindows(t *testing.T) {
+	long.Test(t)
+	// an upgraded owner loaded a record with the former fixed window, and forgot all uses before its start
+	if err := playWindows(1799150229864508); err != nil {
+		t.Error(err)
+	}
+}
+
 // One node's file has a window whose stamps have other ticks. The owners must convert what the other nodes report.
 func TestNodesWithDifferentWindowsShareOneCount(t *testing.T) {
 	long.Test(t)
