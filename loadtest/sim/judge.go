@@ -62,8 +62,9 @@ var leeways = []leeway{
 		},
 	},
 	{
-		excuse.Guide("Redis's grants of which no copy is in reach",
-			"After several failures within one window, some counts may be lost."),
+		excuse.Rules("Redis's grants of which no copy is in reach",
+			"The majority loses Redis and other nodes together, as in a partition or the outage of a zone.",
+			"It does not count what Redis grants to those nodes in the next 2 s, which can be a whole quota."),
 		func(s *Simulation, k int, b *bound) { b.most += s.lostTokens(k) },
 	},
 	{

@@ -23,8 +23,9 @@ const (
 
 var tenantExcuses = excuse.NewTally("the judge of changed limits and interruptions",
 	excuse.Rules("a lease outlasts another node's change", "as soon as a node next asks for tokens."),
-	excuse.Rules("a rejection outlasts another node's change", "A node that is rejecting a tenant asks again when "+
-		"quota comes back under the former limit, or when its own file changes."),
+	excuse.Rules("a rejection outlasts another node's change", "as soon as a node next asks for tokens.",
+		"A node that is rejecting a tenant asks again when "+
+			"quota comes back under the former limit, or when its own file changes."),
 	excuse.Rules("a crash forgets 1 %", "In `available`, its unreported requests are forgotten, about 1 % of a quota.",
 		"When all nodes are killed, they forget up to 1 % of a quota, plus the uses of the last 40 ms"),
 	excuse.Rules("strict: a dead node's lease is written off",

@@ -228,7 +228,7 @@ func (p *player) change(c Change) error {
 
 func (p *player) awaitSettled(meanwhile func() error) error {
 	within := settleWithin
-	if p.life.Stormy {
+	if p.life.Stormy && p.ledger.redis {
 		within += redisProbation
 	}
 	for range within / betweenRequests {
