@@ -36,7 +36,8 @@ func (t *takeover) collects() bool { return t.collecting && t.asOfTermID == t.vi
 // grantsIn is the time until this node grants; not above 0: it does. It is computed once in 50 ms: what changes in
 // between is far less than HoldDown − QuorumFor.
 func (t *takeover) grantsIn(now Instant) time.Duration {
-	if t.asOfTermID != t.view.termID || now.since(t.asOfNS) > 50*time.Millisecond {
+	begins := now.MonoNS >= t.opens && t.completeTermID != t.view.termID // the losses must be noted before any grant
+	if begins || t.asOfTermID != t.view.termID || now.since(t.asOfNS) > 50*time.Millisecond {
 		t.opens = t.opensNS(now)
 		t.asOfTermID = t.view.termID
 		t.asOfNS = now.MonoNS

@@ -70,7 +70,8 @@ func (c *lifeCluster) Ask(q life.Request) (r life.Response, sent bool, err error
 // charge has a node decide about one count, and waits for the decision.
 func (c *lifeCluster) charge(n *node, k int, limit lease.Limit, cost int64) (*bucket, life.Response) {
 	b := n.bucket(k, limit)
-	r := life.Response{Limit: limit.Tokens, NoCopy: !n.node.KeepsCopy(key(k))}
+	isNew := time.Duration(c.now-n.bornNS) < 10*time.Second // its copies may not have arrived
+	r := life.Response{Limit: limit.Tokens, NoCopy: isNew || !n.node.KeepsCopy(key(k))}
 	q := &request{cost: cost}
 	q.done = func(admitted bool) {
 		r.At = time.Duration(c.now)

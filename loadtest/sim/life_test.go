@@ -109,6 +109,8 @@ func TestFoundLivesInTheirWeather(t *testing.T) {
 	playInItsWeather(t, life.Short(1799146994697207))
 	// an old token met a node that had not heard of the higher tier, while the others held leases of it
 	playInItsWeather(t, life.Short(1799146813168998))
+	// a new process without a copy serves its share to a tenant that is far beyond its lowered quota
+	playInItsWeather(t, life.Short(1799149786138630))
 	// Redis takes over the lease of a node that has lost its disk, and frees it two seconds later
 	playInItsWeather(t, life.Rough(1799149313918575))
 }

@@ -203,6 +203,21 @@ func TestRandomFaultsKeepTheLimit(t *testing.T) {
 	})
 }
 
+// Both keepers of a key die. A take reaches the new owner just as its wait for them ends, before its next tick.
+func TestTheFirstGrantOfATermKnowsItsLosses(t *testing.T) {
+	long.Test(t)
+	for seed := range uint64(60) {
+		r := Run(Options{
+			Seed: seed, Nodes: 5, Keys: 10, Limit: 100, Window: time.Minute, Rate: 100, For: 40 * time.Second, Calm: true,
+			Drift: 400e-6, Plain: []int{0}, // so the term has no witnesses
+			Faults: []Fault{{Kind: Die, Node: 2, At: 17 * time.Second}, {Kind: Die, Node: 3, At: 17 * time.Second}},
+		})
+		if r.Err != nil {
+			t.Error(r.Err)
+		}
+	}
+}
+
 // In the available mode, the bound is twice the limit.
 func TestRandomFaultsKeepTheBoundOfTheAvailableMode(t *testing.T) {
 	long.Test(t)

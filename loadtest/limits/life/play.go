@@ -57,7 +57,7 @@ type Response struct {
 	RetryAfter       time.Duration
 	// At is the simulated time. It is 0 for real processes, where the lag of Remaining depends on the machine.
 	At time.Duration
-	// NoCopy says that the node is known to keep no copy of the count.
+	// NoCopy says that the node keeps no copy of the count, or has just started and may lack it.
 	NoCopy bool
 	// Lent is how much the node is known to have taken of its own share, if the status is Unknown.
 	Lent int64
