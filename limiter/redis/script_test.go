@@ -385,6 +385,27 @@ func TestTheRegister(t *testing.T) {
 	if r := presents(28_000); r.OpensMS != 0 {
 		t.Errorf("an open term opens again in %d ms", r.OpensMS)
 	}
+
+	// A second claim that has forgotten b must still wait until b has presented its rows, or has fenced itself.
+	forgetsB := func(ms int64, termID uint64) (opensMS int64) {
+		at(ms, lease.Call{Kind: lease.CallClaim, New: termID, Expect: []core.Incarnation{a}})
+		return beats(ms, a, termID).OpensMS
+	}
+	claims(30_000, 3<<16)
+	if opens := forgetsB(30_150, 4<<16); opens != 11_850 {
+		t.Errorf("b may spend tokens for 11.85 s, but the second term opens in %d ms", opens)
+	}
+	if opens := forgetsB(31_000, 5<<16); opens != 11_000 {
+		t.Errorf("b may spend tokens for 11 s, but the third term opens in %d ms", opens)
+	}
+	claims(50_000, 6<<16)
+	beats(50_100, b, 6<<16)
+	if opens := forgetsB(53_000, 7<<16); opens != 0 {
+		t.Errorf("b has presented its rows, but the second term opens in %d ms", opens)
+	}
+	if opens := forgetsB(1000, 8<<16); opens != 12_000 {
+		t.Errorf("after the clock was set back, a term opens in %d ms", opens)
+	}
 }
 
 // A proxy between sluice and the server may answer with something else than the script.

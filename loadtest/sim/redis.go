@@ -75,15 +75,7 @@ func (r *redis) execute(calls []lease.Call) []lease.Result {
 			out[i].TermID = r.termID
 			out[i].Identity = r.identity
 		case lease.CallClaim:
-			if r.termID < c.New {
-				r.termID = c.New
-				r.early = r.ms() + c.HoldDown.Milliseconds()
-				r.open = r.ms() + lease.FenceDown.Milliseconds()
-				r.expect = slices.Clone(c.Expect)
-				r.since = r.ms()
-				r.last = r.ms()
-				r.quorate = 0
-			}
+			r.claim(c)
 			out[i].TermID = r.termID
 		case lease.CallBeat:
 			out[i] = r.beat(c)
@@ -92,6 +84,22 @@ func (r *redis) execute(calls []lease.Call) []lease.Result {
 		}
 	}
 	return out
+}
+
+func (r *redis) claim(c *lease.Call) {
+	if r.termID >= c.New {
+		return
+	}
+	ms := r.ms()
+	r.early = max(r.early, ms+c.HoldDown.Milliseconds())
+	for _, e := range r.expect {
+		if !slices.Contains(c.Expect, e) && r.presented[e] != r.termID {
+			r.early = max(r.early, r.open)
+		}
+	}
+	r.termID, r.expect = c.New, slices.Clone(c.Expect)
+	r.open = ms + lease.FenceDown.Milliseconds()
+	r.since, r.last, r.quorate = ms, ms, 0
 }
 
 func (r *redis) beat(c *lease.Call) (out lease.Result) {
