@@ -47,9 +47,10 @@ func (n *node) awaitFlush(name lease.Member, sinceNS int64) {
 	n.w.after(20*time.Millisecond, func() {
 		waited := time.Duration(n.w.now - sinceNS)
 		switch {
-		case n.name != name || !n.alive || n.paused:
+		case n.name != name || !n.alive:
 			return
-		case !n.node.Flushed(n.clock()) && waited < flushWithin, n.node.AwaitsHeirs(n.clock()) && waited < heirsWithin:
+		case n.paused, !n.node.Flushed(n.clock()) && waited < flushWithin,
+			n.node.AwaitsHeirs(n.clock()) && waited < heirsWithin:
 			n.awaitFlush(name, sinceNS)
 			return
 		}
