@@ -65,7 +65,8 @@ func (h *holder) newIncarnation(now Instant) {
 	h.counts.Lives++
 	h.cluster.nextIncarnation()
 	for _, l := range h.leases.list {
-		if l.account.Row() != (core.Row{}) {
+		unanswered := l.inFlight || l.queued // the table may have a first grant that has not arrived
+		if unanswered || l.account.Row() != (core.Row{}) {
 			now := l.sync(now)
 			h.giveBack(l, allTokens)
 			l.spendReservedShare(now)

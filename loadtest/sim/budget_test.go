@@ -317,6 +317,8 @@ func TestFoundBudgets(t *testing.T) {
 	playBudgetOf(t, 411)
 	// a node loses its authority while it has holds, and their tokens are spent again later
 	playBudgetOf(t, 404)
+	// a node wakes up, sends its first take, and starts anew before the grant arrives
+	playBudgetOf(t, 1799159641437389)
 }
 
 // Requests in flight hold whole budgets, so recalls yield nothing. Those of many keys delay each other beyond the time
