@@ -48,6 +48,11 @@ func (s *Simulation) endFaults() {
 // repair is endFaults, and waits until the configured authority grants.
 func (s *Simulation) repair() {
 	s.endFaults()
+	s.awaitAuthority()
+}
+
+// awaitAuthority waits until the configured authority grants.
+func (s *Simulation) awaitAuthority() {
 	unsettled := func(n *node) bool {
 		return n.alive && (!n.node.Ready(n.clock()) || (n.node.Authority() == "redis") != s.Redis)
 	}
