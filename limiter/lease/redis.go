@@ -150,8 +150,11 @@ func (r *redisClient) beat(now Instant) Call {
 		Votes: r.o.Alone || r.view.mayVote, Alone: r.o.Alone,
 		Presenting: r.transfer.advancing && r.presentedIn != r.view.termID,
 	}
-	if r.view.restoring(now) && !r.transfer.done() {
-		beat.Votes = false // so Redis has the saved counts of a majority before it grants
+	// Redis must have the saved counts of all nodes in touch before it grants. Those of a majority are too few if one of
+	// its nodes has lost its disk.
+	transfers := func(p *peer) bool { return p.inTouch(now) && p.redisUp && p.transferred < r.view.termID }
+	if r.view.restoring(now) && (!r.transfer.done() || slices.ContainsFunc(r.view.peers, transfers)) {
+		beat.Votes = false
 	}
 	if r.view.knowsTerm() && r.view.mayVote { // a node that has just started may not have met the voters yet
 		beat.Voters = r.view.electorate(now, r.view.term.Voters)

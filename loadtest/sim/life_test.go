@@ -150,6 +150,8 @@ func TestFoundTriples(t *testing.T) {
 	playWithSaves(t, life.Triples(1799064513633627)[6937])
 	// a node began a term in a new Redis that had just timed out, while the other nodes still had the old one
 	playWithSaves(t, life.Triples(1799066716166664)[5358])
+	// after a restart of all, a node without its disk and one other made a majority, before the third had sent its counts
+	playInItsWeather(t, life.Triples(1799159949699512)[2342])
 }
 
 // No process is left that could miss a heartbeat in an old snapshot, so the guide says to start Redis empty.
