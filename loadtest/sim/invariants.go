@@ -45,11 +45,37 @@ func (n *node) checkVote() {
 	switch {
 	case n.leaving || !served || n.node.Joined():
 		n.unjoinedTicks = 0
-	case n.unjoinedTicks > ticksIn(votesWithin):
-		n.w.fail("node %d has been served for %v, and is no voter", n.id, votesWithin)
-	default:
+	case n.unjoinedTicks <= ticksIn(votesWithin):
 		n.unjoinedTicks++
+	case missedStop.Begin().Check(func(granted excuse.Set) bool { return granted.Has(0) && n.peerLacksMajority() }):
+		n.unjoinedTicks = 0
+	default:
+		n.w.fail("node %d has been served for %v, and is no voter", n.id, votesWithin)
 	}
+}
+
+// missedStop counts the waits of votesWithin that needed the excuse. The node that would add a voter may be the one that
+// has missed the stop.
+var missedStop = excuse.NewTally("the invariant of votes", excuse.ClusterLimits("strict: a missed stop counts as a crash",
+	"A node that stops during a partition looks like a crash to the other side."))
+
+// peerLacksMajority reports whether a node in reach of n has no majority because it has missed a stop that n has seen.
+func (n *node) peerLacksMajority() bool {
+	return !n.w.Available && slices.ContainsFunc(n.w.nodes, func(o *node) bool {
+		var here, away, missed int
+		for _, voter := range o.node.Voters() {
+			switch v := n.w.nodes[voter-1]; {
+			case o.left[v.id]:
+			case o.inTouchWith(v):
+				here++
+			case n.left[v.id]:
+				missed++
+			default:
+				away++
+			}
+		}
+		return n.inTouchWith(o) && missed > 0 && here <= away+missed
+	})
 }
 
 // checkGrants demands that no table holds more tokens for a process than it knows of, unless it is about to ask. Nobody
