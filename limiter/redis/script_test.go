@@ -386,25 +386,28 @@ func TestTheRegister(t *testing.T) {
 		t.Errorf("an open term opens again in %d ms", r.OpensMS)
 	}
 
-	// A second claim that has forgotten b must still wait until b has presented its rows, or has fenced itself.
-	forgetsB := func(ms int64, termID uint64) (opensMS int64) {
+	// A claim that has forgotten b must still wait until b has presented its rows, or has fenced itself.
+	forgetsB := func(ms int64, termID uint64) {
 		at(ms, lease.Call{Kind: lease.CallClaim, New: termID, Expect: []core.Incarnation{a}})
-		return beats(ms, a, termID).OpensMS
 	}
+	isOpen := func(ms int64, termID uint64) bool { return beats(ms, a, termID).OpensMS == 0 }
 	claims(30_000, 3<<16)
-	if opens := forgetsB(30_150, 4<<16); opens != 11_850 {
-		t.Errorf("b may spend tokens for 11.85 s, but the second term opens in %d ms", opens)
-	}
-	if opens := forgetsB(31_000, 5<<16); opens != 11_000 {
-		t.Errorf("b may spend tokens for 11 s, but the third term opens in %d ms", opens)
+	forgetsB(30_150, 4<<16)
+	forgetsB(31_000, 5<<16)
+	if isOpen(41_999, 5<<16) || !isOpen(42_000, 5<<16) {
+		t.Error("later claims must wait for b exactly as long as the first")
 	}
 	claims(50_000, 6<<16)
-	beats(50_100, b, 6<<16)
-	if opens := forgetsB(53_000, 7<<16); opens != 0 {
-		t.Errorf("b has presented its rows, but the second term opens in %d ms", opens)
+	forgetsB(50_150, 7<<16)
+	beats(50_200, b, 7<<16)
+	if !isOpen(50_300, 7<<16) {
+		t.Error("the second term still waits after b has presented its rows in it")
 	}
-	if opens := forgetsB(1000, 8<<16); opens != 12_000 {
-		t.Errorf("after the clock was set back, a term opens in %d ms", opens)
+	claims(60_000, 8<<16)
+	beats(60_100, b, 8<<16)
+	forgetsB(60_150, 9<<16)
+	if !isOpen(60_200, 9<<16) {
+		t.Error("the second term waits although b had presented its rows in the first")
 	}
 }
 

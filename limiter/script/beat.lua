@@ -24,10 +24,19 @@ reg['n:' .. me] = int(ms)
 if not reg.last or ms - tonumber(reg.last) > 5000 then set[#set + 1] = 'since'; set[#set + 1] = int(ms) end
 if ARGV[3] ~= '0' then set[#set + 1] = 'd:' .. me; set[#set + 1] = ARGV[3]; reg['d:' .. me] = ARGV[3] end
 
--- A new term grants early once all expected incarnations have presented their rows.
-local open, early = tonumber(reg.open), tonumber(reg.early)
+-- A new term grants early once all expected incarnations have presented their rows: see claim.lua.
+local open, early, waits = tonumber(reg.open), tonumber(reg.early), false
+for field, ends in pairs(reg) do
+  if string.sub(field, 1, 2) == 'w:' then
+    if ms < math.min(open, tonumber(ends)) and reg['d:' .. string.sub(field, 3)] ~= reg.epoch then
+      waits = true
+    else
+      redis.call('HDEL', KEYS[1], field)
+    end
+  end
+end
 if ms < open and reg.expect then
-  local all = true
+  local all = not waits
   for id in string.gmatch(reg.expect, '[^,]+') do
     if reg['d:' .. id] ~= reg.epoch then all = false end
   end

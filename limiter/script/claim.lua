@@ -14,15 +14,14 @@ if tonumber(format) > 1 then return {err = 'FORMAT ' .. format} end
 local term = redis.call('HGET', KEYS[1], 'epoch')
 if term and tonumber(term) >= tonumber(ARGV[1]) then return term end
 
--- The former term may still wait for an incarnation that the caller no longer knows of. The new term waits as long.
-local function field(name) return redis.call('HGET', KEYS[1], name) end
-local early, open = math.max(ms + tonumber(ARGV[2]), tonumber(field('early') or '0')), ms + tonumber(ARGV[3])
-for id in string.gmatch(field('expect') or '', '[^,]+') do
-  if not string.find(ARGV[4], id, 1, true) and field('d:' .. id) ~= term then
-    early = math.max(early, tonumber(field('open')))
+-- The former term may still wait for an incarnation that the caller does not know of. The new term then waits for it as
+-- long, until the moment in its field 'w:'.
+local open = tonumber(redis.call('HGET', KEYS[1], 'open') or '0')
+for id in string.gmatch(ms < open and redis.call('HGET', KEYS[1], 'expect') or '', '[^,]+') do
+  if not string.find(ARGV[4], id, 1, true) and redis.call('HGET', KEYS[1], 'd:' .. id) ~= term then
+    redis.call('HSET', KEYS[1], 'w:' .. id, int(open))
   end
 end
-early = math.min(early, open) -- the clock may have been set back
-redis.call('HSET', KEYS[1], 'epoch', ARGV[1], 'early', int(early),
-  'open', int(open), 'expect', ARGV[4], 'since', int(ms), 'last', int(ms), 'quorate', '0')
+redis.call('HSET', KEYS[1], 'epoch', ARGV[1], 'early', int(ms + tonumber(ARGV[2])),
+  'open', int(ms + tonumber(ARGV[3])), 'expect', ARGV[4], 'since', int(ms), 'last', int(ms), 'quorate', '0')
 return ARGV[1]

@@ -22,6 +22,7 @@ type redis struct {
 	since, last int64
 	quorate     int64
 	expect      []core.Incarnation
+	awaited     map[core.Incarnation]int64 // until when; a former term has expected them
 	presented   map[core.Incarnation]uint64
 	beats       map[core.Incarnation]int64
 	numbers     map[core.Incarnation]uint64
@@ -36,7 +37,7 @@ func (r *redis) forget() {
 		w: r.w, up: r.up, identity: 100 + r.w.servers,
 		presented: map[core.Incarnation]uint64{}, beats: map[core.Incarnation]int64{},
 		numbers: map[core.Incarnation]uint64{}, votes: map[uint32]int64{}, buckets: map[lease.Key]*core.Table{},
-		limits: map[lease.Key]lease.Limit{},
+		limits: map[lease.Key]lease.Limit{}, awaited: map[core.Incarnation]int64{},
 	}
 }
 
@@ -45,6 +46,7 @@ func (r *redis) snapshot() *redis {
 	c := *r
 	c.presented, c.beats = maps.Clone(r.presented), maps.Clone(r.beats)
 	c.numbers, c.votes = maps.Clone(r.numbers), maps.Clone(r.votes)
+	c.awaited = maps.Clone(r.awaited)
 	c.limits, c.buckets = maps.Clone(r.limits), map[lease.Key]*core.Table{}
 	for k, table := range r.buckets {
 		state := table.State()
@@ -91,14 +93,13 @@ func (r *redis) claim(c *lease.Call) {
 		return
 	}
 	ms := r.ms()
-	r.early = max(r.early, ms+c.HoldDown.Milliseconds())
 	for _, e := range r.expect {
-		if !slices.Contains(c.Expect, e) && r.presented[e] != r.termID {
-			r.early = max(r.early, r.open)
+		if ms < r.open && !slices.Contains(c.Expect, e) && r.presented[e] != r.termID {
+			r.awaited[e] = r.open
 		}
 	}
 	r.termID, r.expect = c.New, slices.Clone(c.Expect)
-	r.open = ms + lease.FenceDown.Milliseconds()
+	r.early, r.open = ms+c.HoldDown.Milliseconds(), ms+lease.FenceDown.Milliseconds()
 	r.since, r.last, r.quorate = ms, ms, 0
 }
 
@@ -116,8 +117,11 @@ func (r *redis) beat(c *lease.Call) (out lease.Result) {
 	if c.Presented != 0 {
 		r.presented[c.Self] = c.Presented
 	}
+	maps.DeleteFunc(r.awaited, func(e core.Incarnation, until int64) bool {
+		return ms >= min(r.open, until) || r.presented[e] == r.termID
+	})
 	if ms < r.open && len(r.expect) > 0 {
-		all := true
+		all := len(r.awaited) == 0
 		for _, e := range r.expect {
 			all = all && r.presented[e] == r.termID
 		}
