@@ -229,19 +229,19 @@ func (t *tables) merge(now Instant, it Item) {
 }
 
 // limitForRows returns the limit with which the rows of an item are merged. They may be from a journal or a copy that is
-// older than a change of tier, which has no version. Their limit must then not make the table forget uses. The next take
-// brings the right one.
+// older than a change of tier, which has no version. Either limit may be the right one, so the result forgets no use
+// that one of them counts. The next take brings the right one.
 func (t *tables) limitForRows(it Item) Limit {
 	k := t.get(it.Key)
-	if k == nil {
+	if k == nil || it.Limit.Version != k.limit().Version {
 		return it.Limit
 	}
-	was := k.limit()
-	forgetsSooner := it.Limit.Window < was.Window || (it.Limit.Fixed && !was.Fixed)
-	if forgetsSooner && it.Limit.Version == was.Version {
-		return was
+	limit, was := it.Limit, k.limit()
+	if limit.Window < was.Window {
+		limit = was
 	}
-	return it.Limit
+	limit.Fixed = it.Limit.Fixed && was.Fixed
+	return limit
 }
 
 // learn stores the copy of a take that an authority has answered, and of what the reply has granted.

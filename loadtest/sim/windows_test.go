@@ -70,6 +70,29 @@ func TestAReplyAboutTheSlidingWindowRejectsNothingInTheFixedOne(t *testing.T) {
 	}
 }
 
+// The journals have both tiers, and neither has a version. The tenant rests until the short window is over.
+func TestARestartKeepsTheCountOfALongerFixedWindow(t *testing.T) {
+	c := startTenants(Options{Nodes: 3})
+	defer c.close()
+	x := c.add(lease.Limit{Tokens: 20, Window: 30 * time.Second})
+	send := func(requests int) {
+		for range requests {
+			c.ask(x, c.anyNode())
+			c.wait(20 * time.Millisecond)
+		}
+		c.wait(2 * time.Second)
+	}
+	send(4)
+	c.change(x, lease.Limit{Tokens: 100, Window: 24 * time.Hour, Fixed: true}, 0)
+	send(100)
+	c.crashAll()
+	c.wait(time.Minute)
+	send(100)
+	if admitted := len(x.admittedNS); admitted != 100 || c.Err != nil {
+		t.Errorf("%d of 100 were admitted: %v", admitted, c.Err)
+	}
+}
+
 // longestWindow is above 100 s, from where on stamps have longer ticks.
 const longestWindow = 140 * time.Second
 
