@@ -15,6 +15,7 @@ func (s *Simulation) fault(f Fault, on bool) {
 	switch f.Kind {
 	case Die:
 		if on {
+			n.noteCrash()
 			n.end()
 		} else {
 			n.boot()

@@ -114,6 +114,8 @@ func TestFoundSchedules(t *testing.T) {
 			Nodes: 4, Keys: 30, Limit: 30, Window: 2 * time.Minute, Redis: true, Rate: 9.75, For: 450 * time.Second, Calm: true,
 			Faults: []Fault{{Kind: Roll, At: 400 * time.Second, Other: SameNames}, {Kind: Forget, At: 425 * time.Second}},
 		},
+		// A node crashed before the copies of its last grant had arrived, and Redis failed six seconds later.
+		"a last grant has no copy": schedule(1799160370921442),
 		// The owner's clock runs fast, so its window ends some milliseconds early, and requests are waiting for that.
 		"an owner's clock shortens the window": {
 			Seed: 6, Nodes: 5, Keys: 1, Limit: 11, Window: time.Minute, Rate: 70, For: 200 * time.Second, Calm: true,

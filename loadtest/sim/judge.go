@@ -64,7 +64,9 @@ var leeways = []leeway{
 	{
 		excuse.Rules("Redis's grants of which no copy is in reach",
 			"The majority loses Redis and other nodes together, as in a partition or the outage of a zone.",
-			"It does not count what Redis grants to those nodes in the next 2 s, which can be a whole quota."),
+			"It does not count what Redis grants to those nodes in the next 2 s, which can be a whole quota.",
+			"If it loses two nodes, it may also lack their earlier requests.",
+			"If the network has lost the copies of that node's last lease, the lease can be spent again."),
 		func(s *Simulation, k int, b *bound) { b.most += s.lostTokens(k) },
 	},
 	{

@@ -9,8 +9,8 @@ import (
 )
 
 // grant is a grant of Redis. It is lost if the next authority begins without that Redis's data, and reaches neither
-// the node that got it nor a copy. That takes a failure of Redis and of a node in the same moments, or of Redis and of
-// both nodes with the copies.
+// the node that got it nor a copy. That takes a failure of Redis, and also one of that node just after the grant, or
+// of both nodes with the copies.
 type grant struct {
 	key      lease.Key
 	reply    core.Reply
@@ -20,6 +20,7 @@ type grant struct {
 	identity uint64  // of Redis
 	keepers  []*node // to which the node could send a copy
 	trusting []*node // the running nodes that cannot know yet that this node is cut off, if it is
+	uncopied bool    // the node crashed just afterwards, and no copy had arrived
 }
 
 // noticedAfter is the time from a cut until the other nodes have read in Redis that a node is cut off, or until their
@@ -48,6 +49,20 @@ func (s *Simulation) noteGrant(r *redis, k lease.Key, reply core.Reply, tokens i
 		s.grants = s.grants[1:]
 	}
 	s.grants = append(s.grants, g)
+}
+
+// noteCrash marks the last grants of a node that no keeper has.
+func (n *node) noteCrash() {
+	for i, g := range n.w.grants {
+		isLast := g.node == n && time.Duration(n.w.now-g.atNS) <= copiedWithin+n.w.Distance
+		if isLast && !slices.ContainsFunc(g.keepers, func(o *node) bool { return o != n && o.hasCopyOf(g) }) {
+			n.w.grants[i].uncopied = true
+		}
+	}
+}
+
+func (n *node) hasCopyOf(g grant) bool {
+	return n.node.CopiedRow(g.key, g.reply.To).Granted >= g.reply.Granted
 }
 
 func (n *node) inTouchWith(o *node) bool { return o.alive && !o.paused && n.probes(o) }
@@ -92,10 +107,9 @@ func (s *Simulation) passGrants(o *node, byOwners bool) {
 // just after the grant, only a copy that has arrived counts.
 func (n *node) canLearn(g grant) bool {
 	hadTime := time.Duration(n.seen[g.node.id]-g.atNS) > copiedWithin+n.w.Distance
-	knows := func(o *node) bool {
-		return n.inTouchWith(o) && (hadTime || o.node.CopiedRow(g.key, g.reply.To).Granted >= g.reply.Granted)
-	}
-	return n.inTouchWith(g.node) || slices.ContainsFunc(g.keepers, knows)
+	hadTime = hadTime && !g.uncopied
+	knows := func(o *node) bool { return n.inTouchWith(o) && (hadTime || o.hasCopyOf(g)) }
+	return (n.inTouchWith(g.node) && !g.uncopied) || slices.ContainsFunc(g.keepers, knows)
 }
 
 // lostTokens is the sum of a key's lost grants that may have been spent in the trailing window.
