@@ -108,9 +108,15 @@ func (p *proposer) leads(now Instant, voters []uint32) bool {
 	if !p.view.majorityInTouch(now, voters) {
 		return false
 	}
+	here := p.view.nodesInTouch(now)
+	// While only Redis has named the term, the nodes may differ in the former voters, and each may wait for another.
+	// So all get a turn.
+	turn := time.Duration(1+slices.Index(here, nodeOf(p.o.Self))) * silentFor
+	if !p.view.knowsTerm() && p.view.termAge(now) > turn {
+		return true
+	}
 	// A node that gives up its vote leads as long as the term names it, because earlier versions expect that.
 	voters = slices.Concat(voters, p.view.electorate(now, voters))
-	here := p.view.nodesInTouch(now)
 	i := slices.IndexFunc(here, func(node uint32) bool { return slices.Contains(voters, node) })
 	return i >= 0 && here[i] == nodeOf(p.o.Self)
 }

@@ -152,6 +152,8 @@ func TestFoundTriples(t *testing.T) {
 	playWithSaves(t, life.Triples(1799066716166664)[5358])
 	// after a restart of all, a node without its disk and one other made a majority, before the third had sent its counts
 	playInItsWeather(t, life.Triples(1799159949699512)[2342])
+	// nodes with different former voters each waited for the other to describe the term of a new Redis
+	playInItsWeather(t, life.Triples(1799160370921346)[2496])
 }
 
 // No process is left that could miss a heartbeat in an old snapshot, so the guide says to start Redis empty.
