@@ -88,7 +88,7 @@ func (s *Simulation) noteLostGrants() {
 func (s *Simulation) passGrants(o *node, byOwners bool) {
 	var inRedis []grant
 	for _, g := range s.grants {
-		passes := (byOwners || g.identity != o.server.identity) && o.bornNS <= g.atNS && slices.Contains(g.trusting, o)
+		passes := (byOwners || g.identity != o.server.identity) && slices.Contains(g.trusting, o)
 		switch {
 		case !s.mayCount(g):
 		case !passes:

@@ -106,10 +106,13 @@ var leeways = []leeway{
 	},
 	{
 		excuse.Rules("a costly request keeps the rest in an overload", "A request costs more than is left, such as "+
-			"5 with 3 left. In an overload, other nodes may lack those 3 for a second."),
+			"5 with 3 left. In an overload, other nodes may lack those 3 for a second.",
+			"If Redis times out, that lasts until the request's node gets a reply from Redis again."),
 		func(x *exchange, b *bounds) {
 			tooCostly := x.a.served+x.a.rejected.cost > x.allowance()
-			if (x.g.is(LateMessages) || x.g.inStorm()) && tooCostly && x.a.justRejected(x.r.At) {
+			overloaded := (x.g.is(LateMessages) || x.g.inStorm()) && x.a.justRejected(x.r.At)
+			sinceStorm := x.a.rejected.at >= x.g.changedAt || len(x.g.hurried) > 0
+			if tooCostly && (overloaded || (x.g.redis && x.g.inStorm() && sinceStorm)) {
 				b.least = min(b.least, x.a.served)
 			}
 		},
