@@ -171,8 +171,12 @@ func (s *Simulation) noteSplit(k int, count int64) {
 // hasTwoAuthorities reports whether nodes that cannot reach each other get tokens in different terms, as the halves of
 // an even split do. Nodes that had left may have come back since the split began.
 func (s *Simulation) hasTwoAuthorities() bool {
+	voters := len(s.nodes) - s.mostLeft
+	if p := s.presentSplit(); p != nil {
+		voters = min(voters, p.voters)
+	}
 	served := func(n *node) bool {
-		entitled := 2*n.sideSize() >= len(s.nodes)-s.mostLeft
+		entitled := 2*n.sideSize() >= voters
 		return entitled && n.alive && !n.paused && n.node.Ready(n.clock())
 	}
 	for _, a := range s.nodes {

@@ -16,6 +16,8 @@ type account struct {
 	recent     []admission // within remainingLag
 	recentCost int64       // their sum
 	rejected   admission   // its last costly request that was not served
+	// rejectedInStorm says that the present storm has seen such a request.
+	rejectedInStorm bool
 	// servedAtRest is served as of the last moment without a fault.
 	servedAtRest int64
 	// shifted is by how much its quota has been changed since all processes were new. One that still has an earlier

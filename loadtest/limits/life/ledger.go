@@ -105,6 +105,7 @@ func (g *ledger) begin(c Change) {
 	for _, a := range g.accounts {
 		a.largest = max(a.largest, g.tier(a).Requests)
 		a.shifted += max(g.tier(a).Requests-a.before.Requests, a.before.Requests-g.tier(a).Requests)
+		a.rejectedInStorm = a.rejectedInStorm || (g.inStorm() && a.justRejected(g.lastAt))
 		if g.endsWithGathered(a) {
 			a.gathered = min(a.rejected.cost, max(0, a.allowance(g.tier(a))-a.served))
 		}
@@ -197,6 +198,7 @@ func (g *ledger) settle() {
 		if !g.inFault() {
 			a.gathered = 0
 		}
+		a.rejectedInStorm = a.rejectedInStorm && g.inStorm()
 		a.before = g.tier(a)
 		a.largest = max(a.largest, a.before.Requests)
 	}
@@ -207,6 +209,7 @@ func (g *ledger) enter(a *account, q Request, r Response) {
 	if r.Status != Admitted {
 		if q.Cost > 1 {
 			a.rejected = admission{r.At, q.Cost}
+			a.rejectedInStorm = g.inStorm()
 		}
 		return
 	}

@@ -111,8 +111,7 @@ var leeways = []leeway{
 		func(x *exchange, b *bounds) {
 			tooCostly := x.a.served+x.a.rejected.cost > x.allowance()
 			overloaded := (x.g.is(LateMessages) || x.g.inStorm()) && x.a.justRejected(x.r.At)
-			sinceStorm := x.a.rejected.at >= x.g.changedAt || len(x.g.hurried) > 0
-			if tooCostly && (overloaded || (x.g.redis && x.g.inStorm() && sinceStorm)) {
+			if tooCostly && (overloaded || (x.g.redis && x.g.inStorm() && x.a.rejectedInStorm)) {
 				b.least = min(b.least, x.a.served)
 			}
 		},
