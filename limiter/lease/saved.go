@@ -277,10 +277,14 @@ func (n *Node) loadRecord(now Instant, r *wireReader, passed time.Duration) {
 		r.Fail()
 	}
 	it := Item{Key: r.key(), Limit: r.limit(), Rows: r.rows()}
-	if r.Bad() || passed > it.Limit.Window {
+	// A record that has outlasted its window still corrects the rows of earlier ones with a longer window.
+	k, expired := n.tables.get(it.Key), passed > it.Limit.Window
+	if r.Bad() || (expired && k == nil) {
 		return
 	}
-	it.Rows = slices.DeleteFunc(it.Rows, func(row core.PortableRow) bool { return row.Row == core.Row{} })
+	it.Rows = slices.DeleteFunc(it.Rows, func(row core.PortableRow) bool {
+		return row.Row == core.Row{} || (expired && k.Row(row.Incarnation) == core.Row{})
+	})
 	for _, row := range it.Rows {
 		for i := range row.Uses {
 			row.Uses[i].Age = min(row.Uses[i].Age+core.Stamp(passed/it.Limit.Tick()), 1<<30)

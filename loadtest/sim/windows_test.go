@@ -21,9 +21,13 @@ func TestChangedWindowsKeepTheLimit(t *testing.T) {
 
 func TestFoundChangesOfWindows(t *testing.T) {
 	long.Test(t)
-	// an upgraded owner loaded a record with the former fixed window, and forgot all uses before its start
-	if err := playWindows(1799150229864508); err != nil {
-		t.Error(err)
+	for _, seed := range []uint64{
+		1799150229864508, // an upgraded owner loaded a record with the former fixed window, and forgot earlier uses
+		1799160871640162, // it loaded a lease with the former, longer window, and skipped the record of its return
+	} {
+		if err := playWindows(seed); err != nil {
+			t.Error(err)
+		}
 	}
 }
 
