@@ -41,7 +41,7 @@ func (s *Simulation) noteGrant(r *redis, k lease.Key, reply core.Reply, tokens i
 		if o.node.KeepsCopy(k) && n.inTouchWith(o) {
 			g.keepers = append(g.keepers, o)
 		}
-		if o.alive && time.Duration(s.now-o.seen[n.id]) <= noticedAfter+s.Distance {
+		if o.alive && time.Duration(s.now-max(o.seen[n.id], n.bornNS)) <= noticedAfter+s.Distance {
 			g.trusting = append(g.trusting, o)
 		}
 	}
