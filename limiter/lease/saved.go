@@ -168,6 +168,9 @@ func (n *Node) noteAuthority() bool {
 	if unchanged || next.termID != n.termID || !n.former.restored {
 		return false
 	}
+	if !n.ownersRule() && !n.transfer.done() {
+		return false // the next process would rely on rows that Redis may lack: see sameRedisAsBefore
+	}
 	*was = next
 	return true
 }

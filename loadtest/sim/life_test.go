@@ -154,6 +154,8 @@ func TestFoundTriples(t *testing.T) {
 	playInItsWeather(t, life.Triples(1799159949699512)[2342])
 	// nodes with different former voters each waited for the other to describe the term of a new Redis
 	playInItsWeather(t, life.Triples(1799160370921346)[2496])
+	// all nodes were killed while Redis took over, and their journals said that it had all counts
+	playInItsWeather(t, life.Triples(1799160870625483)[4528])
 }
 
 // No process is left that could miss a heartbeat in an old snapshot, so the guide says to start Redis empty.
