@@ -20,7 +20,7 @@ type grant struct {
 	identity uint64  // of Redis
 	keepers  []*node // to which the node could send a copy
 	trusting []*node // the running nodes that cannot know yet that this node is cut off, if it is
-	uncopied bool    // the node crashed just afterwards, and no copy had arrived
+	uncopied bool    // the node has crashed, and no copy had arrived
 }
 
 // noticedAfter is the time from a cut until the other nodes have read in Redis that a node is cut off, or until their
@@ -51,11 +51,12 @@ func (s *Simulation) noteGrant(r *redis, k lease.Key, reply core.Reply, tokens i
 	s.grants = append(s.grants, g)
 }
 
-// noteCrash marks the last grants of a node that no keeper has.
+// noteCrash marks the grants of a node that no other has: its last ones, and those for which no keeper was in reach.
 func (n *node) noteCrash() {
 	for i, g := range n.w.grants {
-		isLast := g.node == n && time.Duration(n.w.now-g.atNS) <= copiedWithin+n.w.Distance
-		if isLast && !slices.ContainsFunc(g.keepers, func(o *node) bool { return o != n && o.hasCopyOf(g) }) {
+		hadTime := time.Duration(n.w.now-g.atNS) > copiedWithin+n.w.Distance
+		knows := func(o *node) bool { return o != n && (hadTime || o.hasCopyOf(g)) }
+		if g.node == n && !slices.ContainsFunc(g.keepers, knows) {
 			n.w.grants[i].uncopied = true
 		}
 	}
