@@ -113,6 +113,8 @@ func TestFoundLivesInTheirWeather(t *testing.T) {
 	playInItsWeather(t, life.Short(1799149786138630))
 	// Redis takes over the lease of a node that has lost its disk, and frees it two seconds later
 	playInItsWeather(t, life.Rough(1799149313918575))
+	// in strict, a node is killed a tenth of a second after it has gathered tokens for a costly request
+	playInItsWeather(t, life.Rough(1799161729716089))
 }
 
 func TestFoundTriples(t *testing.T) {

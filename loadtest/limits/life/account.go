@@ -57,7 +57,7 @@ type grants []grant
 // withoutReserves returns an account with the same limit and use, but with no overage and no credit.
 func (a *account) withoutReserves() *account {
 	const noTier = ""
-	return &account{tokens: []string{noTier}, largest: a.largest, served: a.served}
+	return &account{tokens: []string{noTier}, largest: a.largest, served: a.served, gathered: a.gathered}
 }
 
 // allowance is all that a tenant may be served in a tier.

@@ -96,8 +96,7 @@ var leeways = []leeway{
 		},
 	},
 	{
-		excuse.Rules("default: a dead node holds a rejected cost",
-			"In both modes, a lease includes the tokens that its node has just collected for a costly request."),
+		excuse.Rules("default: a dead node holds a rejected cost", leaseHasGathered),
 		func(x *exchange, b *bounds) {
 			if !x.g.strict && b.inFault {
 				b.least -= x.a.gathered

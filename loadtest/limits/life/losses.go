@@ -27,6 +27,8 @@ const (
 	strictWritesOff = "In `strict`, unknown uses are *written off*: nobody gets these tokens for one window."
 	leaseWrittenOff = "That happens to the lease of a node that dies, or that is stopped or upgraded while the " +
 		"authority is overloaded."
+	leaseHasGathered = "In both modes, a lease includes the tokens that its node has just collected for a costly " +
+		"request."
 	lossIsOverload = "Lost messages and late replies of Redis have the same effects as an overload."
 	removalForgets = "In `available`, unknown uses are forgotten, including the last ones of a node that is removed or " +
 		"replaced during an overload."
@@ -61,6 +63,11 @@ var losses = []loss{
 		Excuse:   excuse.Rules("strict: a crash", strictWritesOff, leaseWrittenOff),
 		atChange: func(g *ledger, _ *account) bool { return g.strict && g.is(crashes...) && !g.stopsInOverload() },
 		effect:   writesOff, tokens: (*ledger).oneLease,
+	},
+	{
+		Excuse:   excuse.Rules("strict: a node ends with a rejected cost", strictWritesOff, leaseHasGathered),
+		atChange: func(g *ledger, a *account) bool { return g.strict && g.endsWithGathered(a) },
+		effect:   writesOff, tokens: func(_ *ledger, a *account) int64 { return a.gathered },
 	},
 	{
 		Excuse:   excuse.Rules("strict: a power cut with Redis", powerCutWritesOff),
