@@ -20,3 +20,16 @@ func (n *Node) CopiedRow(k Key, of core.Incarnation) core.Row {
 	}
 	return core.Row{}
 }
+
+// CopiesEarlierLease reports whether this node's table has a row of another node from before that node forgot the key.
+// The other node must have a lease now, and this one a table.
+func (n *Node) CopiesEarlierLease(k Key, of *Node) bool {
+	account := &of.leases.get(k).account
+	seq := account.SeqAfter() - core.RestartGap
+	for _, row := range n.tables.get(k).State().Rows {
+		if row.Incarnation == account.Self {
+			return seq >= row.Seq+core.RestartGap
+		}
+	}
+	return false
+}

@@ -90,8 +90,7 @@ func (n *node) checkGrants(k int) {
 			continue
 		}
 		copied := o.node.CopiedRow(key(k), self)
-		ofEarlierLease := copied.Used > own.Used
-		if !ofEarlierLease && own.Merge(copied).Held() > own.Held() {
+		if own.Merge(copied).Held() > own.Held() && !o.node.CopiesEarlierLease(key(k), n.node) {
 			n.w.fail("node %d has the row %+v of key %d, but node %d has %+v for it", n.id, own, k, o.id, copied)
 		}
 	}
