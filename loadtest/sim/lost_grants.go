@@ -20,7 +20,7 @@ type grant struct {
 	identity uint64  // of Redis
 	keepers  []*node // to which the node could send a copy
 	trusting []*node // the running nodes that cannot know yet that this node is cut off, if it is
-	uncopied bool    // the node has crashed, and no copy had arrived
+	blank    []*node // that have crashed since, and may have forgotten it
 }
 
 // noticedAfter is the time from a cut until the other nodes have read in Redis that a node is cut off, or until their
@@ -51,13 +51,26 @@ func (s *Simulation) noteGrant(r *redis, k lease.Key, reply core.Reply, tokens i
 	s.grants = append(s.grants, g)
 }
 
-// noteCrash marks the grants of a node that no other has: its last ones, and those for which no keeper was in reach.
+// noteCrash notes which grants a node forgets in its crash, and which of their copies it no longer repeats.
 func (n *node) noteCrash() {
+	const savedWithin = time.Second
+	for i := range n.w.grants {
+		g := &n.w.grants[i]
+		sinceCopy := time.Duration(n.w.now-g.atNS) - copiedWithin - n.w.Distance
+		if g.node == n && sinceCopy <= 0 {
+			g.keepers = slices.DeleteFunc(g.keepers, func(o *node) bool { return !o.hasCopyOf(*g) })
+		}
+		if !n.w.Disks || sinceCopy <= savedWithin {
+			g.blank = append(g.blank, n)
+		}
+	}
+}
+
+// noteRestore notes that a keeper has read the grants of a key from its Redis.
+func (n *node) noteRestore(k lease.Key) {
 	for i, g := range n.w.grants {
-		hadTime := time.Duration(n.w.now-g.atNS) > copiedWithin+n.w.Distance
-		knows := func(o *node) bool { return o != n && (hadTime || o.hasCopyOf(g)) }
-		if g.node == n && !slices.ContainsFunc(g.keepers, knows) {
-			n.w.grants[i].uncopied = true
+		if g.key == k && g.identity == n.server.identity && g.node != n {
+			n.w.grants[i].blank = slices.DeleteFunc(g.blank, func(o *node) bool { return o == n })
 		}
 	}
 }
@@ -108,9 +121,9 @@ func (s *Simulation) passGrants(o *node, byOwners bool) {
 // just after the grant, only a copy that has arrived counts.
 func (n *node) canLearn(g grant) bool {
 	hadTime := time.Duration(n.seen[g.node.id]-g.atNS) > copiedWithin+n.w.Distance
-	hadTime = hadTime && !g.uncopied
-	knows := func(o *node) bool { return n.inTouchWith(o) && (hadTime || o.hasCopyOf(g)) }
-	return (n.inTouchWith(g.node) && !g.uncopied) || slices.ContainsFunc(g.keepers, knows)
+	remembers := func(o *node) bool { return n.inTouchWith(o) && !slices.Contains(g.blank, o) }
+	knows := func(o *node) bool { return (remembers(o) && hadTime) || (n.inTouchWith(o) && o.hasCopyOf(g)) }
+	return remembers(g.node) || slices.ContainsFunc(g.keepers, knows)
 }
 
 // lostTokens is the sum of a key's lost grants that may have been spent in the trailing window.

@@ -257,6 +257,7 @@ func (n *node) restore() {
 	for _, k := range slices.SortedFunc(maps.Keys(r.buckets), byNumber) {
 		if t, found := r.stored(k); found && n.node.KeepsCopy(k) {
 			n.node.Restore(n.clock(), t)
+			n.noteRestore(k)
 		}
 	}
 }
