@@ -285,6 +285,9 @@ func (n *Node) loadRecord(now Instant, r *wireReader, passed time.Duration) {
 	if r.Bad() || (expired && k == nil) {
 		return
 	}
+	if expired {
+		it.Limit.Version = k.limit().Version // so the longer window stays, which a later record may bring back
+	}
 	it.Rows = slices.DeleteFunc(it.Rows, func(row core.PortableRow) bool {
 		return row.Row == core.Row{} || (expired && k.Row(row.Incarnation) == core.Row{})
 	})

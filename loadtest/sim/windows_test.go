@@ -79,22 +79,43 @@ func TestARestartKeepsTheCountOfALongerFixedWindow(t *testing.T) {
 	c := startTenants(Options{Nodes: 3})
 	defer c.close()
 	x := c.add(lease.Limit{Tokens: 20, Window: 30 * time.Second})
-	send := func(requests int) {
-		for range requests {
-			c.ask(x, c.anyNode())
-			c.wait(20 * time.Millisecond)
-		}
-		c.wait(2 * time.Second)
-	}
-	send(4)
+	c.send(x, 4)
 	c.change(x, lease.Limit{Tokens: 100, Window: 24 * time.Hour, Fixed: true}, 0)
-	send(100)
+	c.send(x, 100)
 	c.crashAll()
 	c.wait(time.Minute)
-	send(100)
+	c.send(x, 100)
 	if admitted := len(x.admittedNS); admitted != 100 || c.Err != nil {
 		t.Errorf("%d of 100 were admitted: %v", admitted, c.Err)
 	}
+}
+
+// An operator shortens the window by mistake, and takes that back. The journals have all three editions.
+func TestARestartKeepsTheCountOfARestoredWindow(t *testing.T) {
+	c := startTenants(Options{Nodes: 3})
+	defer c.close()
+	x := c.add(lease.Limit{Tokens: 100, Window: 24 * time.Hour})
+	for _, window := range []time.Duration{15 * time.Second, 24 * time.Hour} {
+		c.send(x, 30)
+		c.change(x, lease.Limit{Tokens: 100, Window: window, Version: uint64(c.redis.clock().UnixNS / 1e6)}, 0)
+	}
+	c.send(x, 30)
+	c.wait(17 * time.Second)
+	c.crashAll()
+	c.wait(recoversWithin)
+	c.send(x, 100)
+	if admitted := len(x.admittedNS); admitted != 100 || c.Err != nil {
+		t.Errorf("%d of 100 were admitted: %v", admitted, c.Err)
+	}
+}
+
+// send sends requests to random nodes, and waits until the journals have them.
+func (c *tenants) send(t *tenant, requests int) {
+	for range requests {
+		c.ask(t, c.anyNode())
+		c.wait(20 * time.Millisecond)
+	}
+	c.wait(2 * time.Second)
 }
 
 // longestWindow is above 100 s, from where on stamps have longer ticks.
