@@ -65,9 +65,14 @@ var leeways = []leeway{
 		excuse.Rules("Redis's grants of which no copy is in reach",
 			"The majority loses Redis and other nodes together, as in a partition or the outage of a zone.",
 			"It does not count what Redis grants to those nodes in the next 2 s, which can be a whole quota.",
-			"If it loses two nodes, it may also lack their earlier requests.",
+			"If it loses two nodes, it may also lack their earlier requests."),
+		func(s *Simulation, k int, b *bound) { b.most += s.lostTokens(k, false) },
+	},
+	{
+		excuse.Rules("Redis's grants that crashed nodes have forgotten",
+			"Both hold in `strict` too, until those nodes or Redis are back with their data.",
 			"If the network has lost the copies of that node's last lease, the lease can be spent again."),
-		func(s *Simulation, k int, b *bound) { b.most += s.lostTokens(k) },
+		func(s *Simulation, k int, b *bound) { b.most += s.lostTokens(k, true) },
 	},
 	{
 		excuse.Rules("a quota for a smaller side with a new process",
@@ -171,11 +176,11 @@ func (s *Simulation) noteSplit(k int, count int64) {
 // hasTwoAuthorities reports whether nodes that cannot reach each other get tokens in different terms, as the halves of
 // an even split do. Nodes that had left may have come back since the split began.
 func (s *Simulation) hasTwoAuthorities() bool {
-	voters := len(s.nodes) - s.mostLeft
-	if p := s.presentSplit(); p != nil {
-		voters = min(voters, p.voters)
-	}
 	served := func(n *node) bool {
+		voters := len(s.nodes) - s.mostLeft
+		if known := len(n.node.Voters()); known > 0 && s.presentSplit() != nil {
+			voters = min(voters, known) // without nodes that have only just started
+		}
 		entitled := 2*n.sideSize() >= voters
 		return entitled && n.alive && !n.paused && n.node.Ready(n.clock())
 	}

@@ -126,10 +126,11 @@ func (n *node) canLearn(g grant) bool {
 	return remembers(g.node) || slices.ContainsFunc(g.keepers, knows)
 }
 
-// lostTokens is the sum of a key's lost grants that may have been spent in the trailing window.
-func (s *Simulation) lostTokens(k int) (tokens int64) {
+// lostTokens is the sum of a key's lost grants that may have been spent in the trailing window: those that a
+// node has forgotten in a crash, or the others.
+func (s *Simulation) lostTokens(k int, forgotten bool) (tokens int64) {
 	for _, g := range s.lostGrants {
-		if g.key == key(k) && s.mayCount(g) {
+		if g.key == key(k) && s.mayCount(g) && slices.Contains(g.blank, g.node) == forgotten {
 			tokens += g.tokens
 		}
 	}

@@ -51,8 +51,8 @@ func (s *Simulation) repair() {
 	s.awaitAuthority()
 }
 
-// awaitAuthority waits until the configured authority grants.
-func (s *Simulation) awaitAuthority() {
+// awaitAuthority waits until the configured authority grants, and reports whether it does.
+func (s *Simulation) awaitAuthority() bool {
 	unsettled := func(n *node) bool {
 		return n.alive && (!n.node.Ready(n.clock()) || (n.node.Authority() == "redis") != s.Redis)
 	}
@@ -60,6 +60,7 @@ func (s *Simulation) awaitAuthority() {
 	for end := s.now + int64(11*time.Minute); s.now < end && slices.ContainsFunc(s.nodes, unsettled); {
 		s.wait(time.Second)
 	}
+	return !slices.ContainsFunc(s.nodes, unsettled)
 }
 
 // useUp sends twice the limit of a key to the running nodes within two seconds, and returns how many were admitted.
