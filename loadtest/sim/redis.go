@@ -100,7 +100,8 @@ func (r *redis) claim(c *lease.Call) {
 	}
 	r.termID, r.expect = c.New, slices.Clone(c.Expect)
 	r.early, r.open = ms+c.HoldDown.Milliseconds(), ms+lease.FenceDown.Milliseconds()
-	r.since, r.last, r.quorate = ms, ms, 0
+	r.since, r.last = ms, ms
+	r.quorate = 0
 }
 
 func (r *redis) beat(c *lease.Call) (out lease.Result) {
