@@ -74,25 +74,48 @@ func (t *tailedNode) next(ctx context.Context, n Node, q Query) []json.RawMessag
 	return slices.DeleteFunc(slice.Lines, func(line json.RawMessage) bool { return !q.Matches(line) })
 }
 
-// followNodes calls emit with every line that any node writes to a log from now on, until emit returns false or ctx
-// ends. A node that was unreachable for a while is resumed at its last position. A node that joins is followed from the
-// moment at which it is first queried.
-func (g *Group) followNodes(ctx context.Context, q Query, emit func(line []byte) bool) error {
-	nodes := map[string]*tailedNode{}
-	for range wait.Poll(ctx, tailInterval) {
-		all := g.Nodes()
-		for _, n := range all {
-			nodes[n.Name] = cmp.Or(nodes[n.Name], new(tailedNode))
+// tailedNodes has the state of each node by its name. A node that was unreachable for a while is resumed at its last
+// position. A node that joins is followed from the moment at which it is first queried.
+type tailedNodes map[string]*tailedNode
+
+// next returns the lines that the nodes have written since the last call, oldest first.
+func (t tailedNodes) next(ctx context.Context, nodes []Node, q Query) []json.RawMessage {
+	for _, n := range nodes {
+		t[n.Name] = cmp.Or(t[n.Name], new(tailedNode))
+	}
+	lines := slices.Concat(askNodes(nodes, func(n Node) []json.RawMessage { return t[n.Name].next(ctx, n, q) })...)
+	slices.SortStableFunc(lines, func(a, b json.RawMessage) int {
+		x, _ := segment.Time(a)
+		y, _ := segment.Time(b)
+		return cmp.Compare(x, y)
+	})
+	return lines
+}
+
+// followNodes calls emit with the last limit lines of all nodes, and then with every line that any node writes, until
+// emit returns false or ctx ends.
+func (g *Group) followNodes(ctx context.Context, q Query, limit int, emit func(line []byte) bool) error {
+	tailed := tailedNodes{}
+	tailed.next(ctx, g.Nodes(), q) // finds the ends of the logs before the search, so that no line falls between the two
+
+	past := map[string]bool{} // a line that is written during the search can come from both
+	if limit > 0 {
+		page, err := SearchNodes(ctx, g.Nodes(), q, limit, "")
+		if err != nil {
+			return err
 		}
-		next := func(n Node) []json.RawMessage { return nodes[n.Name].next(ctx, n, q) }
-		lines := slices.Concat(askNodes(all, next)...)
-		slices.SortStableFunc(lines, func(a, b json.RawMessage) int {
-			x, _ := segment.Time(a)
-			y, _ := segment.Time(b)
-			return cmp.Compare(x, y)
-		})
-		for _, line := range lines {
+		for _, line := range slices.Backward(page.Items) {
 			if !emit(line) {
+				return nil
+			}
+			past[string(line)] = true
+		}
+	}
+	for range wait.Ticks(ctx, tailInterval) {
+		for _, line := range tailed.next(ctx, g.Nodes(), q) {
+			if past[string(line)] {
+				delete(past, string(line))
+			} else if !emit(line) {
 				return nil
 			}
 		}
@@ -114,16 +137,5 @@ func (g *Group) follow(
 	if err != nil {
 		return err
 	}
-	if q.Limit > 0 {
-		page, err := SearchNodes(ctx, g.Nodes(), query, q.Limit, "")
-		if err != nil {
-			return err
-		}
-		for _, line := range slices.Backward(page.Items) {
-			if !emit(line) {
-				return nil
-			}
-		}
-	}
-	return g.followNodes(ctx, query, emit)
+	return g.followNodes(ctx, query, q.Limit, emit)
 }

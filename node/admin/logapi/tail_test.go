@@ -62,7 +62,7 @@ func TestTheLogsOfAllNodesAreFollowed(t *testing.T) {
 		var got []string
 		done := make(chan error)
 		go func() {
-			done <- s.followNodes(ctx, Query{Log: "access", Conditions: url.Values{"status": {"5xx"}}}, func(l []byte) bool {
+			done <- s.followNodes(ctx, Query{Log: "access", Conditions: url.Values{"status": {"5xx"}}}, 0, func(l []byte) bool {
 				got = append(got, string(l))
 				return true
 			})
@@ -86,6 +86,39 @@ func TestTheLogsOfAllNodesAreFollowed(t *testing.T) {
 		want := []string{line(1, "first"), line(2, "second"), line(4, "third"), line(3, "fourth"), line(5, "fifth")}
 		if !slices.Equal(got, want) {
 			t.Errorf("followed %q\nwant %q", got, want)
+		}
+	})
+}
+
+// TestEachLineIsFollowedOnce writes lines at every step between the past lines and the new ones.
+func TestEachLineIsFollowedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var want []string
+		w := &written{name: "gw-1", file: filepath.Join(t.TempDir(), "access.log")}
+		write := func(id string) {
+			want = append(want, fmt.Sprintf(`{"time":"2026-03-01T03:00:%02d.000Z","request_id":%q}`, len(want), id))
+			w.add(t, want[len(want)-1])
+		}
+		write("past")
+		node := w.node()
+		node.Search = func(ctx context.Context, q Query) (*Slice, error) {
+			write("before the search")
+			defer write("after the search")
+			return w.Search(ctx, q)
+		}
+		g := &Group{Nodes: func() []Node { return []Node{node} }}
+		ctx, cancel := context.WithTimeout(t.Context(), 3*tailInterval)
+		defer cancel()
+		var got []string
+		err := g.followNodes(ctx, Query{Log: "access", Conditions: url.Values{}}, 10, func(line []byte) bool {
+			if len(got) == 0 {
+				write("while the past lines are sent")
+			}
+			got = append(got, string(line))
+			return true
+		})
+		if err != nil || !slices.Equal(got, want) {
+			t.Errorf("followed %q, %v\nwant %q", got, err, want)
 		}
 	})
 }

@@ -2,6 +2,7 @@ package telemetry
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -82,7 +83,9 @@ func TestLogsAreSearchedAndFollowed(t *testing.T) {
 		t.Errorf("exit %d: %s", code, stderr)
 	}
 
-	follow := exec.Command(testkit.Sluice(t), "logs", "-c", g.Config, "-f", "-n", "1", "--status", "5xx")
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout) // ends the wait for a line that never comes
+	defer cancel()
+	follow := exec.CommandContext(ctx, testkit.Sluice(t), "logs", "-c", g.Config, "-f", "-n", "1", "--status", "5xx")
 	out, err := follow.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
