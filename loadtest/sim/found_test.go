@@ -116,6 +116,8 @@ func TestFoundSchedules(t *testing.T) {
 		},
 		// A node crashed before the copies of its last grant had arrived, and Redis failed six seconds later.
 		"a last grant has no copy": schedule(1799160370921442),
+		// Two of three nodes crashed during a partition, and started without disks. Nobody knew of their term any more.
+		"the larger side loses all its data": splitSchedule(1799171800432148),
 		// The owner's clock runs fast, so its window ends some milliseconds early, and requests are waiting for that.
 		"an owner's clock shortens the window": {
 			Seed: 6, Nodes: 5, Keys: 1, Limit: 11, Window: time.Minute, Rate: 70, For: 200 * time.Second, Calm: true,

@@ -80,6 +80,12 @@ var leeways = []leeway{
 			"That side may then serve one more quota, in `strict` too."),
 		func(s *Simulation, k int, b *bound) { b.most += s.renewedSides() * s.limit(k) },
 	},
+	{
+		excuse.Rules("a quota for a larger side that has lost all its data",
+			"All nodes on the larger side of a partition restart at once, without their data directories.",
+			"They begin as a new cluster, so a tenant may get a fresh quota, in `strict` too."),
+		func(s *Simulation, k int, b *bound) { b.most += s.wipedSides() * s.limit(k) },
+	},
 }
 
 // excuses counts the runs that have needed each leeway.

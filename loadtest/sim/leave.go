@@ -70,6 +70,7 @@ func (n *node) end() {
 	n.alive = false
 	n.predecessors = nil
 	n.forget()
+	n.noteEmptySide()
 }
 
 // forget notes that a process has ended. Its successor does not know what it has spent of its own shares.
