@@ -31,6 +31,7 @@ type Call struct {
 	// the voters of a term.
 	Self       core.Incarnation
 	Beat       uint64
+	Answered   uint64 // an earlier beat; a Redis that lacks it keeps its own number, until a reply has shown that
 	Presented  uint64
 	Presenting bool     // it gets on with presenting them, so a term that does not grant yet must wait for it
 	Voters     []uint32 // nodes, see nodeOf

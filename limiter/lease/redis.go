@@ -150,6 +150,9 @@ func (r *redisClient) beat(now Instant) Call {
 		Votes: r.o.Alone || r.view.mayVote, Alone: r.o.Alone,
 		Presenting: r.transfer.advancing && r.presentedIn != r.view.termID,
 	}
+	if beat.Self == r.answered.Self {
+		beat.Answered = r.answered.Beat
+	}
 	// Redis must have the saved counts of all nodes in touch before it grants. Those of a majority are too few if one of
 	// its nodes has lost its disk.
 	transfers := func(p *peer) bool { return p.inTouch(now) && p.redisUp && p.transferred < r.view.termID }
@@ -265,8 +268,12 @@ func (r *redisClient) beatDone(now Instant, sentNS int64, call *Call, got *Resul
 	}
 	// A Redis that is back from a snapshot, or a replica that was behind, needs a new term like an empty one. Only that
 	// makes all nodes present the rows of ended incarnations before it grants.
-	lacksBeat := got.Before < r.answered.Beat && call.Self == r.view.incarnation
-	lostChanges := lacksBeat && call.Self == r.answered.Self && got.TermID == r.answered.VotersOf
+	lacksBeat := got.Before < call.Answered
+	if lacksBeat {
+		call.Beat, r.answered.Beat = got.Before, got.Before // Redis has kept that number
+	}
+	current := call.Self == r.view.incarnation
+	lostChanges := current && lacksBeat && got.TermID == r.answered.VotersOf
 	if lostChanges || (!r.claimed && r.view.foundOtherRedis(got.Alive)) {
 		r.mustClaim = true
 		return
@@ -279,7 +286,8 @@ func (r *redisClient) beatDone(now Instant, sentNS int64, call *Call, got *Resul
 	r.redis.quorate = got.Quorate
 	r.redis.alive, r.redis.aliveNS = got.Alive, now.MonoNS
 	r.losses.notePartitioned(now)
-	if got.TermID > r.view.termID || lacksBeat {
+	renewed := r.answered.Self != 0 && call.Self != r.answered.Self
+	if got.TermID > r.view.termID || (current && (lacksBeat || renewed)) {
 		r.transfer.begin(now, got.TermID)
 		r.redis.identify = true
 	}

@@ -109,7 +109,8 @@ func appendRegisterCommands(to []command, c *Client, i int, call *lease.Call) []
 			list = "-"
 		}
 		toRegisters(beat, incarnation(call.Self), call.Beat, call.Presented, list, lease.QuorumFor.Milliseconds(),
-			call.VotersOf, fields.Flag(call.Votes), int64(fields.Flag(call.Presenting))*lease.FenceDown.Milliseconds())
+			call.VotersOf, fields.Flag(call.Votes), int64(fields.Flag(call.Presenting))*lease.FenceDown.Milliseconds(),
+			call.Answered)
 	case lease.CallProbe:
 		address := xxhash.Sum64String(fmt.Sprint(slices.Sorted(slices.Values(c.settings.Addresses)), c.settings.Master))
 		identity := rand.Uint64() | 1<<63 // small identities have other meanings

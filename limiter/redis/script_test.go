@@ -373,6 +373,15 @@ func TestTheRegister(t *testing.T) {
 		t.Fatalf("two beats of three, one of them 2.01 s old: %+v", r)
 	}
 
+	// A server that lacks a beat shows that in every reply, until the node expects no more than it has.
+	for i, step := range []struct{ answered, before uint64 }{{4020, 4010}, {4020, 4010}, {4010, 4010}, {4032, 4032}} {
+		ms := 4030 + int64(i)
+		r := at(ms, lease.Call{Kind: lease.CallBeat, Self: a, Beat: uint64(ms), Answered: step.answered})
+		if r.Before != step.before {
+			t.Errorf("beat %d follows %d, want %d", ms, r.Before, step.before)
+		}
+	}
+
 	// An incarnation that is still presenting has not fenced itself. It cannot close a term that grants already.
 	presents := func(ms int64) lease.Result {
 		return at(ms, lease.Call{Kind: lease.CallBeat, Self: b, Beat: uint64(ms), VotersOf: 2 << 16, Presenting: true})

@@ -9,6 +9,7 @@
 --         "-": not known)
 --       5 how long a beat counts towards a majority, ms  6 the term that the incarnation follows
 --       7 whether it votes  8 ms for which a new term must still wait for its rows, or 0
+--       9 a beat number that this server must have had, or 0
 -- Returns: term, ms until it grants, previous beat number, quorate, then incarnation and age in ms of each
 local t = redis.call('TIME')
 local ms = math.floor(tonumber(t[1]) * 1000 + tonumber(t[2]) / 1000)
@@ -19,7 +20,9 @@ if tonumber(reg.format or '1') > 1 then return {err = 'FORMAT ' .. reg.format} e
 if not reg.epoch then return {'0'} end
 local me = ARGV[1]
 local before = reg['b:' .. me] or '0'
-local set = {'n:' .. me, int(ms), 'b:' .. me, ARGV[2], 'last', int(ms)}
+-- A missing beat shows that the server has old data. That sign must stay, because this reply may get lost.
+local number = tonumber(before) < tonumber(ARGV[9]) and before or ARGV[2]
+local set = {'n:' .. me, int(ms), 'b:' .. me, number, 'last', int(ms)}
 reg['n:' .. me] = int(ms)
 if not reg.last or ms - tonumber(reg.last) > 5000 then set[#set + 1] = 'since'; set[#set + 1] = int(ms) end
 if ARGV[3] ~= '0' then set[#set + 1] = 'd:' .. me; set[#set + 1] = ARGV[3]; reg['d:' .. me] = ARGV[3] end

@@ -115,6 +115,8 @@ func TestFoundLivesInTheirWeather(t *testing.T) {
 	playInItsWeather(t, life.Rough(1799149313918575))
 	// in strict, a node is killed a tenth of a second after it has gathered tokens for a costly request
 	playInItsWeather(t, life.Rough(1799161729716089))
+	// Redis came back from a snapshot, and the replies that showed its old heartbeats were all late
+	playInItsWeather(t, life.Rough(1799171800432216))
 }
 
 func TestFoundTriples(t *testing.T) {

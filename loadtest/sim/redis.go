@@ -110,7 +110,10 @@ func (r *redis) beat(c *lease.Call) (out lease.Result) {
 	}
 	ms := r.ms()
 	out.Before = r.numbers[c.Self]
-	r.numbers[c.Self], r.beats[c.Self] = c.Beat, ms
+	if out.Before >= c.Answered {
+		r.numbers[c.Self] = c.Beat
+	}
+	r.beats[c.Self] = ms
 	if ms-r.last > 5000 {
 		r.since = ms
 	}
