@@ -30,7 +30,7 @@ func (n *Node) Depart(now Instant) {
 	n.departure.handOnCopies()
 }
 
-// AwaitsHeirs reports whether nodes stay that have not confirmed all that this one knows.
+// AwaitsHeirs reports whether nodes that stay, or a Redis that has just failed, still lack counts of this one.
 func (n *Node) AwaitsHeirs(now Instant) bool { return n.authority().awaitsHeirs(now) }
 
 // HasReceiver reports whether anybody takes the counts of a departing node: Redis, or a node that stays.

@@ -117,6 +117,8 @@ func TestFoundLivesInTheirWeather(t *testing.T) {
 	playInItsWeather(t, life.Rough(1799161729716089))
 	// Redis came back from a snapshot, and the replies that showed its old heartbeats were all late
 	playInItsWeather(t, life.Rough(1799171800432216))
+	// all nodes stopped together and lost their disks, and one of them had given up on Redis after a late reply
+	playInItsWeather(t, life.Rough(1799171801436148))
 }
 
 func TestFoundTriples(t *testing.T) {
