@@ -102,8 +102,8 @@ func (s *Simulation) sendTo(n *node, k int) {
 }
 
 // periodSlack is how much longer than its period a token stays used; limiter has an hour. Nodes whose clocks are slow
-// still count in the last period, and so does a request that waits beyond its end.
-const periodSlack = 10 * time.Second
+// still count in the last period, and so does a request that waits beyond its end, even through a pause of its node.
+const periodSlack = time.Minute
 
 // periodKey is the key of k in the present period, by the node's wall clock. The nodes' clocks differ a
 // little.
