@@ -72,7 +72,7 @@ func (h *holder) recall(now Instant, l *lease, r core.Reply, wanted int64) (agai
 	if wanted > 0 && wanted+l.bucket.Tokens() < c.missed && !l.bucket.Reusable() {
 		c.misses, c.missed = 0, 0 // what was too little for a costly request may be enough for this one
 	}
-	repeatDue := c.tries == 4 || (c.tries == 2 && wanted > 1)
+	repeatDue := c.tries >= 4 || (c.tries == 2 && wanted > 1) // a recall may get lost
 	needsMore := !l.bucket.Reusable() && (granted > 0 || repeatDue)
 	switch {
 	case h.o.Alone || wanted <= 0 || r.Verdict != core.Served:

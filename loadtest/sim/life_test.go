@@ -119,6 +119,8 @@ func TestFoundLivesInTheirWeather(t *testing.T) {
 	playInItsWeather(t, life.Rough(1799171800432216))
 	// all nodes stopped together and lost their disks, and one of them had given up on Redis after a late reply
 	playInItsWeather(t, life.Rough(1799171801436148))
+	// the only repetition of a recall got lost, so a request was rejected while another node held the rest
+	playInItsWeather(t, life.Short(1799172169194053))
 }
 
 func TestFoundTriples(t *testing.T) {
