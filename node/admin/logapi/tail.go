@@ -110,8 +110,13 @@ func (g *Group) followNodes(ctx context.Context, q Query, limit int, emit func(l
 			}
 			past[string(line)] = true
 		}
+		for _, name := range page.Nodes { // a slow node may have answered only the search
+			if t := tailed[name]; t != nil {
+				t.notBefore = time.Time{}
+			}
+		}
 	}
-	for range wait.Ticks(ctx, tailInterval) {
+	for range wait.Poll(ctx, tailInterval) {
 		for _, line := range tailed.next(ctx, g.Nodes(), q) {
 			if past[string(line)] {
 				delete(past, string(line))

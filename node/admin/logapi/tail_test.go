@@ -123,6 +123,31 @@ func TestEachLineIsFollowedOnce(t *testing.T) {
 	})
 }
 
+func TestASlowNodeIsFollowedOnceItHasAnsweredTheSearch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const line = `{"time":"2026-03-01T03:00:00.000Z"}`
+		w := &written{name: "gw-1", file: filepath.Join(t.TempDir(), "access.log")}
+		w.silent.Store(true)
+		node := w.node()
+		node.Search = func(ctx context.Context, q Query) (*Slice, error) {
+			w.silent.Store(false)
+			return w.Search(ctx, q)
+		}
+		g := &Group{Nodes: func() []Node { return []Node{node} }}
+		ctx, cancel := context.WithTimeout(t.Context(), 2*tailRetry)
+		defer cancel()
+		time.AfterFunc(time.Millisecond, func() { w.add(t, line) })
+		var got []string
+		err := g.followNodes(ctx, Query{Log: "access", Conditions: url.Values{}}, 10, func(l []byte) bool {
+			got = append(got, string(l))
+			return true
+		})
+		if err != nil || !slices.Equal(got, []string{line}) {
+			t.Errorf("followed %q, %v; want %s", got, err, line)
+		}
+	})
+}
+
 func TestFollowedLinesAreSelectedByTheirLocation(t *testing.T) {
 	for name, value := range map[string]string{"country": "KP", "asn": "64496"} {
 		w := &written{file: filepath.Join(t.TempDir(), "access.log")}
