@@ -93,6 +93,9 @@ func (l *lease) sync(now Instant) Instant {
 	if limit := l.bucket.Limit(); limit != l.limit() {
 		l.changeLimit(now, limit)
 	}
+	if l.limit().Fixed {
+		l.account.Expire(l.at(now)) // or a full log could merge uses of the last window with those of this one
+	}
 	now = l.bucket.TakeUses(now, func(at core.Stamp, n int64) {
 		n = l.former.payDebt(n)
 		l.account.Use(at, n, core.MaxRuns)

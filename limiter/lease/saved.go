@@ -285,7 +285,7 @@ func (n *Node) loadRecord(now Instant, r *wireReader, passed time.Duration) {
 	if r.Bad() || (expired && k == nil) {
 		return
 	}
-	if expired {
+	if expired || (k != nil && it.Limit.Window < k.limit().Window) {
 		it.Limit.Version = k.limit().Version // so the longer window stays, which a later record may bring back
 	}
 	it.Rows = slices.DeleteFunc(it.Rows, func(row core.PortableRow) bool {

@@ -24,6 +24,7 @@ func TestFoundChangesOfWindows(t *testing.T) {
 	for _, seed := range []uint64{
 		1799150229864508, // an upgraded owner loaded a record with the former fixed window, and forgot earlier uses
 		1799160871640162, // it loaded a lease with the former, longer window, and skipped the record of its return
+		1799172900213422, // a full log merged the last uses of a fixed window with the first one of the next
 	} {
 		if err := playWindows(seed); err != nil {
 			t.Error(err)
@@ -92,20 +93,26 @@ func TestARestartKeepsTheCountOfALongerFixedWindow(t *testing.T) {
 
 // An operator shortens the window by mistake, and takes that back. The journals have all three editions.
 func TestARestartKeepsTheCountOfARestoredWindow(t *testing.T) {
-	c := startTenants(Options{Nodes: 3})
-	defer c.close()
-	x := c.add(lease.Limit{Tokens: 100, Window: 24 * time.Hour})
-	for _, window := range []time.Duration{15 * time.Second, 24 * time.Hour} {
-		c.send(x, 30)
-		c.change(x, lease.Limit{Tokens: 100, Window: window, Version: uint64(c.redis.clock().UnixNS / 1e6)}, 0)
-	}
-	c.send(x, 30)
-	c.wait(17 * time.Second)
-	c.crashAll()
-	c.wait(recoversWithin)
-	c.send(x, 100)
-	if admitted := len(x.admittedNS); admitted != 100 || c.Err != nil {
-		t.Errorf("%d of 100 were admitted: %v", admitted, c.Err)
+	const crashAfter = 17 * time.Second
+	for name, short := range map[string]time.Duration{"has expired": 15 * time.Second, "still lasts": time.Minute} {
+		t.Run("the short window "+name, func(t *testing.T) {
+			c := startTenants(Options{Nodes: 3})
+			defer c.close()
+			x := c.add(lease.Limit{Tokens: 100, Window: 24 * time.Hour})
+			c.send(x, 30)
+			c.wait(short * 3 / 4)
+			for _, window := range []time.Duration{short, 24 * time.Hour} {
+				c.change(x, lease.Limit{Tokens: 100, Window: window, Version: uint64(c.redis.clock().UnixNS / 1e6)}, 0)
+				c.send(x, 15)
+			}
+			c.wait(crashAfter)
+			c.crashAll()
+			c.wait(recoversWithin)
+			c.send(x, 100)
+			if admitted := len(x.admittedNS); admitted != 100 || c.Err != nil {
+				t.Errorf("%d of 100 were admitted: %v", admitted, c.Err)
+			}
+		})
 	}
 }
 
