@@ -43,7 +43,7 @@ func (s *Simulation) fail(format string, a ...any) {
 func (n *node) checkVote() {
 	served := n.node.Authority() == "home" && n.node.Ready(n.clock())
 	switch {
-	case n.leaving || !served || n.node.Joined():
+	case n.leaving || !served || n.node.Joined() || n.w.lacksRelay():
 		n.unjoinedTicks = 0
 	case n.unjoinedTicks <= ticksIn(votesWithin):
 		n.unjoinedTicks++
@@ -52,6 +52,14 @@ func (n *node) checkVote() {
 	default:
 		n.w.fail("node %d has been served for %v, and is no voter", n.id, votesWithin)
 	}
+}
+
+// lacksRelay reports whether a link of an earlier version is broken. No message to or from such a node is relayed.
+func (s *Simulation) lacksRelay() bool {
+	return slices.ContainsFunc(s.nodes, func(n *node) bool {
+		broken := func(o *node) bool { return n.inTouchWith(o) && (!n.reaches(o) || !o.reaches(n)) }
+		return n.plain && n.alive && slices.ContainsFunc(s.nodes, broken)
+	})
 }
 
 // missedStop counts the waits of votesWithin that needed the excuse. The node that would add a voter may be the one that
