@@ -50,11 +50,16 @@ func (n *node) upgradeAndDrain(drain time.Duration) {
 		n.server = n.configured
 		n.node = n.newNode()
 		n.startLimiter()
+		exported := false
 		before.ExportState(n.clock(), func(part []byte) {
+			exported = true
 			if err := n.node.ImportState(part); err != nil {
 				panic("BUG: " + err.Error())
 			}
 		})
+		if !exported && !w.Disks {
+			n.noteCrash() // a process that has only just started hands nothing over
+		}
 		n.name = n.node.Member()
 		n.againNS = 0
 		n.load()
