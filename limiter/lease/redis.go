@@ -43,7 +43,8 @@ type redisClient struct {
 	inFlight    bool
 	failures    int    // of pipelines, in a row
 	downNS      int64  // since when Redis is down
-	retryNS     int64  // no pipeline is sent before this moment
+	failedNS    int64  // when the last pipeline failed
+	retryNS     int64  // when the backoff after that ends
 	maxTermID   uint64 // the greatest term that Redis had; if Redis loses it, it is not used again
 	mustClaim   bool   // Redis has no term or an old one
 	lastBeat    uint64
@@ -69,7 +70,7 @@ const (
 
 // calls is Node.Calls.
 func (r *redisClient) calls(now Instant, most int) (calls []Call) {
-	if !r.o.Redis || r.inFlight || now.MonoNS < r.retryNS {
+	if !r.o.Redis || r.inFlight || now.MonoNS < r.nextTryNS() {
 		return nil
 	}
 	r.probation.moved(now, r.view.ownersRule())
@@ -105,6 +106,14 @@ func (r *redisClient) calls(now Instant, most int) (calls []Call) {
 	calls = r.appendTakes(now, calls, most)
 	r.inFlight = len(calls) > 0
 	return calls
+}
+
+// nextTryNS is the earliest moment for a pipeline. A node that stops has no time for a long backoff.
+func (r *redisClient) nextTryNS() int64 {
+	if r.view.departing {
+		return min(r.retryNS, r.failedNS+int64(redisBackoff.Min))
+	}
+	return r.retryNS
 }
 
 // appendTakes appends the takes that requests wait for, then those of other incarnations, then the rest.
@@ -305,6 +314,7 @@ func (r *redisClient) failed(now Instant, calls []Call) {
 	}
 	r.failures++
 	r.redis.down = true
+	r.failedNS = now.MonoNS
 	r.retryNS = now.MonoNS + int64(redisBackoff.After(r.failures))
 	r.probation.works = 0
 	for _, call := range calls {

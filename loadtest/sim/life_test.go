@@ -164,6 +164,8 @@ func TestFoundTriples(t *testing.T) {
 	playInItsWeather(t, life.Triples(1799160370921346)[2496])
 	// all nodes were killed while Redis took over, and their journals said that it had all counts
 	playInItsWeather(t, life.Triples(1799160870625483)[4528])
+	// a node stopped during a long backoff from Redis, and so did not try it once more
+	playInItsWeather(t, life.Triples(1799173993616234)[4000])
 }
 
 // No process is left that could miss a heartbeat in an old snapshot, so the guide says to start Redis empty.
