@@ -16,6 +16,8 @@ type departure struct {
 	tables   *tables
 	transfer *transfer
 
+	beganNS int64 // when Depart was first called
+
 	heirs  []Member // for which the copies are being sent
 	sentIn uint64   // the term in which they are
 	unsent int      // tables that have yet to be queued, from the start of their list
@@ -25,12 +27,14 @@ type departure struct {
 // may be called again, when the requests in flight have ended.
 func (n *Node) Depart(now Instant) {
 	n.Leave(now)
-	n.departing = true
+	if !n.departing {
+		n.departing, n.departure.beganNS = true, now.MonoNS
+	}
 	n.pingSoon()
 	n.departure.handOnCopies()
 }
 
-// AwaitsHeirs reports whether nodes that stay, or a Redis that has just failed, still lack counts of this one.
+// AwaitsHeirs reports whether nodes that stay, or a Redis that fails, still lack counts of this one.
 func (n *Node) AwaitsHeirs(now Instant) bool { return n.authority().awaitsHeirs(now) }
 
 // HasReceiver reports whether anybody takes the counts of a departing node: Redis, or a node that stays.

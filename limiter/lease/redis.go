@@ -383,13 +383,16 @@ func (r *redisClient) awaitsHeirs(now Instant) bool {
 	return expected || r.retriesLastTakes(now) || r.departure.awaitsCopies(now) || r.copier.awaitsHeirs(now)
 }
 
-// retriesLastTakes reports whether a node that stops should wait for a Redis that has just failed. Heirs get copies only
+// retriesLastTakes reports whether a node that stops should wait for a Redis that fails. Heirs get copies only
 // of takes that Redis has answered. Without heirs, Redis may be all that remains. Within this time, Redis has answered
 // one of several tries, or owners have taken over, unless only this node is cut off from it.
 func (r *redisClient) retriesLastTakes(now Instant) bool {
 	const lasts = 3 * time.Second
-	justFailed := r.downNS != 0 && now.since(r.downNS) < lasts
-	return justFailed && (r.inFlight || !r.holder.quiet())
+	sinceNS := r.downNS
+	if r.redis.down && r.view.termID != 0 {
+		sinceNS = max(sinceNS, r.departure.beganNS) // it may have failed a few times in a row before the stop
+	}
+	return sinceNS != 0 && now.since(sinceNS) < lasts && (r.inFlight || !r.holder.quiet())
 }
 
 // probation is how long Redis must work before it may keep the allocation tables again. A Redis whose memory

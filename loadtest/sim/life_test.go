@@ -121,6 +121,8 @@ func TestFoundLivesInTheirWeather(t *testing.T) {
 	playInItsWeather(t, life.Rough(1799171801436148))
 	// the only repetition of a recall got lost, so a request was rejected while another node held the rest
 	playInItsWeather(t, life.Short(1799172169194053))
+	// Redis had timed out for three seconds when a node stopped, so the node did not try it again
+	playInItsWeather(t, life.Generate(1799174725036663))
 }
 
 func TestFoundTriples(t *testing.T) {
