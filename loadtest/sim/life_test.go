@@ -123,6 +123,8 @@ func TestFoundLivesInTheirWeather(t *testing.T) {
 	playInItsWeather(t, life.Short(1799172169194053))
 	// Redis had timed out for three seconds when a node stopped, so the node did not try it again
 	playInItsWeather(t, life.Generate(1799174725036663))
+	// a node holds a lease of the lower tier, while costly requests with an old token use that tier up
+	playInItsWeather(t, life.Short(1799175090523883))
 }
 
 func TestFoundTriples(t *testing.T) {

@@ -25,6 +25,10 @@ type account struct {
 	shifted int64
 	// before is its tier before the change that is in progress.
 	before Tier
+	// oldTokenServed says that an older token has been admitted during the change of its tier by token.
+	// beyondNewTier is what the newest token has since been served above its own quota.
+	oldTokenServed bool
+	beyondNewTier  int64
 	// largest is the largest quota that it has had, which says how large its leases may be.
 	largest int64
 	// gathered is the cost of a rejected request whose node may have ended before it could return the tokens for it.

@@ -200,6 +200,7 @@ func (g *ledger) settle() {
 		}
 		a.rejectedInStorm = a.rejectedInStorm && g.inStorm()
 		a.before = g.tier(a)
+		a.oldTokenServed, a.beyondNewTier = false, 0
 		a.largest = max(a.largest, a.before.Requests)
 	}
 }
@@ -214,6 +215,13 @@ func (g *ledger) enter(a *account, q Request, r Response) {
 		return
 	}
 	a.served += q.Cost
+	switch {
+	case !g.is(TierByToken):
+	case q.Token < len(a.tokens)-1:
+		a.oldTokenServed = true
+	case a.served > a.allowance(g.tier(a)):
+		a.beyondNewTier += q.Cost
+	}
 	if !g.inFault() {
 		a.servedAtRest = a.served
 	}

@@ -138,6 +138,16 @@ var leeways = []leeway{
 
 	// Admissions above the quota.
 	{
+		excuse.Rules("a lease outlasts what old tokens have used", "A tenant's tier is lowered, and other nodes still "+
+			"serve its old tokens.", "A node may spend its lease, although those nodes have used up the lower quota."),
+		func(x *exchange, b *bounds) {
+			newToken := x.g.is(TierByToken) && x.q.Token == len(x.a.tokens)-1
+			if newToken && x.a.oldTokenServed && x.a.beyondNewTier+x.q.Cost <= x.g.allLeases(x.a) {
+				b.most = max(b.most, x.a.allowance(x.a.before))
+			}
+		},
+	},
+	{
 		excuse.Rules("default: twice the quota in a fault",
 			"All shares together are the limit, which gives the bound of twice the limit."),
 		func(x *exchange, b *bounds) {
