@@ -54,6 +54,9 @@ func (s *Simulation) fault(f Fault, on bool) {
 		if on {
 			n.leave()
 		} else {
+			if n.alive { // a rolling update has started it meanwhile
+				n.noteCrash()
+			}
 			n.boot()
 		}
 	case Drain:

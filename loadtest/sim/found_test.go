@@ -116,6 +116,8 @@ func TestFoundSchedules(t *testing.T) {
 		},
 		// A node crashed before the copies of its last grant had arrived, and Redis failed six seconds later.
 		"a last grant has no copy": schedule(1799160370921442),
+		// A node crashed while one other was stopping, and the third had just started.
+		"the only owner crashes": schedule(1799175455773474),
 		// Two of three nodes crashed during a partition, and started without disks. Nobody knew of their term any more.
 		"the larger side loses all its data": splitSchedule(1799171800432148),
 		// The owner's clock runs fast, so its window ends some milliseconds early, and requests are waiting for that.

@@ -78,6 +78,12 @@ var leeways = []leeway{
 		func(s *Simulation, k int, b *bound) { b.most += s.lostTokens(k, true) },
 	},
 	{
+		excuse.Rules("the uses of the only owner",
+			"The only owner crashes, while all other nodes are stopping or have just started.",
+			"The requests that it has served itself may be forgotten, in `strict` too."),
+		func(s *Simulation, k int, b *bound) { b.most += s.uncopiedInWindow(k) },
+	},
+	{
 		excuse.Rules("a quota for a smaller side with a new process",
 			"A node restarts or joins on a smaller side of a partition.",
 			"That side may then serve one more quota, in `strict` too."),

@@ -53,6 +53,7 @@ func (s *Simulation) noteGrant(r *redis, k lease.Key, reply core.Reply, tokens i
 
 // noteCrash notes which grants a node forgets in its crash, and which of their copies it no longer repeats.
 func (n *node) noteCrash() {
+	n.noteUncopiedUses()
 	const savedWithin = time.Second
 	for i := range n.w.grants {
 		g := &n.w.grants[i]

@@ -44,6 +44,7 @@ type Simulation struct {
 	splits     []*split // in the order in which they began
 	grants     []grant  // of Redis, until another authority has taken over
 	lostGrants []grant
+	uncopied   []uncopiedUses
 
 	restartedNS []int64 // for processes that have ended: when they last spent of their own shares
 }
