@@ -55,6 +55,9 @@ func (n *node) awaitFlush(name lease.Member, sinceNS int64) {
 			return
 		}
 		n.save(true)
+		if n.sideSize() == 1 && !n.w.Disks { // it reaches no heir, so its stop looks like a crash
+			n.noteCrash()
+		}
 		n.end()
 		for _, o := range n.w.nodes {
 			if o.alive && !o.paused && n.reaches(o) {
