@@ -113,6 +113,7 @@ func (c *leaseClient) run(ctx context.Context) {
 	c.publish()
 	c.send()
 	close(c.started)
+	defer c.warnOfLastTakes()
 	tick := time.NewTicker(tickEvery)
 	defer tick.Stop()
 	again := time.NewTimer(time.Hour)
@@ -221,6 +222,13 @@ const heirsWithin = 7 * time.Second
 
 // awaitsHeirs reports whether the process should wait for the nodes that stay. After an upgrade, its successor has all.
 func (c *leaseClient) awaitsHeirs() bool { return !c.paused.Load() && c.node.AwaitsHeirs(c.now()) }
+
+// warnOfLastTakes tells the operator if the process ends before Redis has its last uses.
+func (c *leaseClient) warnOfLastTakes() {
+	if !c.paused.Load() && c.node.RedisLacksTakes() {
+		c.options.Logger.Warn("Redis has not confirmed this node's last requests, so its end counts as a crash")
+	}
+}
 
 // send empties the outbox.
 func (c *leaseClient) send() {

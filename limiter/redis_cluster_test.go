@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -39,7 +41,11 @@ const patience = 10 * time.Second
 
 // startNode starts a node whose requests wait for tokens until wait has passed; 0: as long as in production.
 func startNode(t testing.TB, s *redistest.Server, wait time.Duration) *node {
-	o := Options{Cluster: ClusterOptions{Redis: &conf.Redis{Addresses: []string{s.Address}}}}
+	return startNodeWith(t, s, wait, Options{})
+}
+
+func startNodeWith(t testing.TB, s *redistest.Server, wait time.Duration, o Options) *node {
+	o.Cluster.Redis = &conf.Redis{Addresses: []string{s.Address}}
 	o.Secret[0] = 1
 	o.Cluster.Redis.Timeout = conf.Duration(patience)
 	l := New(o)
@@ -272,6 +278,27 @@ func TestTokensSurviveTheEndOfANode(t *testing.T) {
 	}
 	if admitted != 90 {
 		t.Errorf("%d admitted after 10 of 100 were used by a node that has stopped, want 90", admitted)
+	}
+}
+
+func TestANodeWarnsIfItEndsWithoutRedis(t *testing.T) {
+	long.Test(t)
+	for _, dies := range []bool{false, true} {
+		s := redistest.Start(t)
+		s.Open("sluice", 1<<16)
+		var log strings.Builder // read when the node has stopped
+		n := startNodeWith(t, s, patience, Options{Cluster: ClusterOptions{Logger: slog.New(slog.NewTextHandler(&log, nil))}})
+		n.await(t, n.Ready)
+		if admitted, _ := n.try(compile(t, "tenant", per(10_000, time.Hour)), "acme", 1); !admitted {
+			t.Fatal("the first request is rejected")
+		}
+		if dies {
+			s.Kill()
+		}
+		n.stop()
+		if warns := strings.Contains(log.String(), "Redis has not confirmed"); warns != dies {
+			t.Errorf("Redis dies: %v; the log is %q", dies, log.String())
+		}
 	}
 }
 

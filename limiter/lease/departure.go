@@ -37,6 +37,11 @@ func (n *Node) Depart(now Instant) {
 // AwaitsHeirs reports whether nodes that stay, or a Redis that fails, still lack counts of this one.
 func (n *Node) AwaitsHeirs(now Instant) bool { return n.authority().awaitsHeirs(now) }
 
+// RedisLacksTakes reports whether Redis is the authority, and has failed before it got this node's last takes.
+func (n *Node) RedisLacksTakes() bool {
+	return !n.ownersRule() && n.termID != 0 && n.redis.down && !n.holder.quiet()
+}
+
 // HasReceiver reports whether anybody takes the counts of a departing node: Redis, or a node that stays.
 func (n *Node) HasReceiver(now Instant) bool {
 	if n.ownersRule() {
