@@ -43,18 +43,23 @@ func (s *Simulation) fail(format string, a ...any) {
 func (n *node) checkVote() {
 	served := n.node.Authority() == "home" && n.node.Ready(n.clock())
 	switch {
-	case n.leaving || !served || n.node.Joined() || n.w.lacksRelay():
+	case n.leaving || !served || n.node.Joined():
 		n.unjoinedTicks = 0
 	case n.unjoinedTicks <= ticksIn(votesWithin):
 		n.unjoinedTicks++
-	case missedStop.Begin().Check(func(granted excuse.Set) bool { return granted.Has(0) && n.peerLacksMajority() }):
+	case noRelay.Begin().Check(func(granted excuse.Set) bool { return granted.Has(0) && n.w.lacksRelay() }),
+		missedStop.Begin().Check(func(granted excuse.Set) bool { return granted.Has(0) && n.peerLacksMajority() }):
 		n.unjoinedTicks = 0
 	default:
 		n.w.fail("node %d has been served for %v, and is no voter", n.id, votesWithin)
 	}
 }
 
-// lacksRelay reports whether a link of an earlier version is broken. No message to or from such a node is relayed.
+// noRelay counts the waits of votesWithin that needed the excuse.
+var noRelay = excuse.NewTally("the invariant of votes, with old nodes", excuse.Rules("a broken link is not relayed",
+	"Nodes of versions before 0.3.0 get no messages through a third."))
+
+// lacksRelay reports whether a link of a node without relays is broken.
 func (s *Simulation) lacksRelay() bool {
 	return slices.ContainsFunc(s.nodes, func(n *node) bool {
 		broken := func(o *node) bool { return n.inTouchWith(o) && (!n.reaches(o) || !o.reaches(n)) }

@@ -72,7 +72,8 @@ var leeways = []leeway{
 		excuse.Rules("Redis's grants that crashed nodes have forgotten",
 			"A node crashes, and Redis fails later in the same window.",
 			"If the network has lost the copies of that node's last lease, the lease can be spent again.",
-			"Without `limits.durable`, an upgrade in a node's first 3 s has the same effect as a crash.",
+			"Without `limits.durable`, an upgrade has the same effect as a crash if the node started less than 3 s "+
+				"ago, or has not reached a majority since.",
 			"Nodes crash and lose their data directories, even one after another, and Redis fails later in the same window.",
 			"The requests that those nodes had served may be forgotten, in `strict` too."),
 		func(s *Simulation, k int, b *bound) { b.most += s.lostTokens(k, true) },

@@ -170,6 +170,8 @@ func TestFoundTriples(t *testing.T) {
 	playInItsWeather(t, life.Triples(1799160870625483)[4528])
 	// a node stopped during a long backoff from Redis, and so did not try it once more
 	playInItsWeather(t, life.Triples(1799173993616234)[4000])
+	// a costly request keeps the rest of a quota, while messages are still late from the change before
+	playInItsWeather(t, life.Triples(1799175818388492)[2328])
 }
 
 // No process is left that could miss a heartbeat in an old snapshot, so the guide says to start Redis empty.

@@ -58,7 +58,7 @@ func (n *node) upgradeAndDrain(drain time.Duration) {
 			}
 		})
 		if !exported && !w.Disks {
-			n.noteCrash() // a process that has only just started hands nothing over
+			n.noteCrash() // a process without a vote hands nothing over
 		}
 		n.name = n.node.Member()
 		n.againNS = 0

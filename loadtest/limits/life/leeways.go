@@ -109,7 +109,7 @@ var leeways = []leeway{
 			"If Redis times out, that lasts until the request's node gets a reply from Redis again."),
 		func(x *exchange, b *bounds) {
 			tooCostly := x.a.served+x.a.rejected.cost > x.allowance()
-			overloaded := (x.g.is(LateMessages) || x.g.inStorm()) && x.a.justRejected(x.r.At)
+			overloaded := (x.g.is(LateMessages) || x.g.overloaded() || x.g.inStorm()) && x.a.justRejected(x.r.At)
 			if tooCostly && (overloaded || (x.g.redis && x.g.inStorm() && x.a.rejectedInStorm)) {
 				b.least = min(b.least, x.a.served)
 			}
