@@ -286,7 +286,8 @@ func (n *Node) loadRecord(now Instant, r *wireReader, passed time.Duration) {
 		return
 	}
 	if expired || (k != nil && it.Limit.Window < k.limit().Window) {
-		it.Limit.Version = k.limit().Version // so the longer window stays, which a later record may bring back
+		// It must not replace a longer window, which a later record may bring back.
+		it.Limit.Version = min(it.Limit.Version, k.limit().Version)
 	}
 	it.Rows = slices.DeleteFunc(it.Rows, func(row core.PortableRow) bool {
 		return row.Row == core.Row{} || (expired && k.Row(row.Incarnation) == core.Row{})

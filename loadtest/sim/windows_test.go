@@ -25,6 +25,7 @@ func TestFoundChangesOfWindows(t *testing.T) {
 		1799150229864508, // an upgraded owner loaded a record with the former fixed window, and forgot earlier uses
 		1799160871640162, // it loaded a lease with the former, longer window, and skipped the record of its return
 		1799172900213422, // a full log merged the last uses of a fixed window with the first one of the next
+		1799176983021055, // an expired record of an older file made an upgraded owner's fixed window slide
 	} {
 		if err := playWindows(seed); err != nil {
 			t.Error(err)
