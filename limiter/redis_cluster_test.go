@@ -287,7 +287,8 @@ func TestANodeWarnsIfItEndsWithoutRedis(t *testing.T) {
 		s := redistest.Start(t)
 		s.Open("sluice", 1<<16)
 		var log strings.Builder // read when the node has stopped
-		n := startNodeWith(t, s, patience, Options{Cluster: ClusterOptions{Logger: slog.New(slog.NewTextHandler(&log, nil))}})
+		logger := slog.New(slog.NewTextHandler(&log, nil))
+		n := startNodeWith(t, s, patience, Options{Cluster: ClusterOptions{Logger: logger}})
 		n.await(t, n.Ready)
 		if admitted, _ := n.try(compile(t, "tenant", per(10_000, time.Hour)), "acme", 1); !admitted {
 			t.Fatal("the first request is rejected")

@@ -125,6 +125,8 @@ func TestFoundLivesInTheirWeather(t *testing.T) {
 	playInItsWeather(t, life.Generate(1799174725036663))
 	// a node holds a lease of the lower tier, while costly requests with an old token use that tier up
 	playInItsWeather(t, life.Short(1799175090523883))
+	// in strict, a node is upgraded before it hears that Redis has granted a quota's rest for a costly request
+	playInItsWeather(t, life.Short(1799177641654145))
 }
 
 func TestFoundTriples(t *testing.T) {

@@ -107,15 +107,20 @@ func (g *ledger) begin(c Change) {
 		a.shifted += max(g.tier(a).Requests-a.before.Requests, a.before.Requests-g.tier(a).Requests)
 		a.rejectedInStorm = a.rejectedInStorm || (g.inStorm() && a.justRejected(g.lastAt))
 		if g.endsWithGathered(a) {
-			a.gathered = min(a.rejected.cost, max(0, a.allowance(g.tier(a))-a.served))
+			a.gathered = g.mayGather(a)
 		}
-		for i, l := range losses {
-			if l.atChange != nil && l.atChange(g, a) {
-				a.grants = append(a.grants, grant{i, l.effect, l.tokens(g, a)})
-				a.limitGrants = append(a.limitGrants, grant{i, l.effect, l.tokens(g, a.withoutReserves())})
-			}
-		}
+		g.grantLosses(a, func(l loss) bool { return l.atChange != nil && l.atChange(g, a) })
 		g.noteCopies(a)
+	}
+}
+
+// grantLosses grants a tenant the losses that apply.
+func (g *ledger) grantLosses(a *account, applies func(loss) bool) {
+	for i, l := range losses {
+		if applies(l) {
+			a.grants = append(a.grants, grant{i, l.effect, l.tokens(g, a)})
+			a.limitGrants = append(a.limitGrants, grant{i, l.effect, l.tokens(g, a.withoutReserves())})
+		}
 	}
 }
 
@@ -210,6 +215,9 @@ func (g *ledger) enter(a *account, q Request, r Response) {
 	if r.Status != Admitted {
 		if q.Cost > 1 {
 			a.rejected = admission{r.At, q.Cost}
+			if !a.rejectedInStorm {
+				g.grantLosses(a, func(l loss) bool { return l.atRejection != nil && l.atRejection(g, a) })
+			}
 			a.rejectedInStorm = g.inStorm()
 		}
 		return

@@ -5,10 +5,11 @@ import "sluice/loadtest/limits/life/excuse"
 // loss is an excuse that lasts: from the moment at which it applies to a tenant until the end of the life.
 type loss struct {
 	excuse.Excuse
-	// atChange is asked when a change begins, and atAdmission after each admitted request. Either may be nil.
-	atChange, atAdmission func(g *ledger, a *account) bool
-	effect                effect
-	// tokens is the size of a loss at a change. At an admission, it is the cost of the request.
+	// atChange is asked when a change begins, atAdmission after each admitted request, and atRejection after a tenant's
+	// first rejected costly one in a storm. Each may be nil.
+	atChange, atAdmission, atRejection func(g *ledger, a *account) bool
+	effect                             effect
+	// tokens is the size of a loss. At an admission, it is the cost of the request.
 	tokens func(g *ledger, a *account) int64
 }
 
@@ -68,6 +69,12 @@ var losses = []loss{
 		Excuse:   excuse.Rules("strict: a node ends with a rejected cost", strictWritesOff, leaseHasGathered),
 		atChange: func(g *ledger, a *account) bool { return g.strict && g.endsWithGathered(a) },
 		effect:   writesOff, tokens: func(_ *ledger, a *account) int64 { return a.gathered },
+	},
+	{
+		Excuse: excuse.Rules("strict: a node stops with a rejected cost in a storm",
+			strictWritesOff, leaseWrittenOff, leaseHasGathered, lossIsOverload),
+		atRejection: func(g *ledger, _ *account) bool { return g.strict && g.stoppingInStorm() > 0 },
+		effect:      writesOff, tokens: (*ledger).mayGather,
 	},
 	{
 		Excuse:   excuse.Rules("strict: a power cut with Redis", powerCutWritesOff),
@@ -160,6 +167,11 @@ var losses = []loss{
 }
 
 func allServed(_ *ledger, a *account) int64 { return a.served }
+
+// mayGather is the most that a node can have collected for a tenant's last rejected costly request.
+func (g *ledger) mayGather(a *account) int64 {
+	return min(a.rejected.cost, max(0, a.allowance(g.tier(a))-a.served))
+}
 
 // forgetsAll reports whether the change in progress leaves nothing of a tenant's counts.
 func (g *ledger) forgetsAll(a *account) bool { return g.is(ReplaceAll) && !g.redis && a.Credit == 0 }
