@@ -63,6 +63,9 @@ func (s *Simulation) fault(f Fault, on bool) {
 		if on {
 			n.drain()
 		} else {
+			if n.alive && !n.announced { // it has not handed over its counts
+				n.noteCrash()
+			}
 			n.end()
 			n.boot()
 		}
