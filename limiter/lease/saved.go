@@ -285,9 +285,8 @@ func (n *Node) loadRecord(now Instant, r *wireReader, passed time.Duration) {
 	if r.Bad() || (expired && k == nil) {
 		return
 	}
-	if expired || (k != nil && it.Limit.Window < k.limit().Window) {
-		// It must not replace a longer window, which a later record may bring back.
-		it.Limit.Version = min(it.Limit.Version, k.limit().Version)
+	if k != nil && (expired || it.Limit.Window < k.limit().Window) && k.limit().yieldsTo(it.Limit, now) {
+		it.Limit.Version = k.limit().Version // so the longer window stays, which a later record may bring back
 	}
 	it.Rows = slices.DeleteFunc(it.Rows, func(row core.PortableRow) bool {
 		return row.Row == core.Row{} || (expired && k.Row(row.Incarnation) == core.Row{})

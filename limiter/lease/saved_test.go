@@ -135,3 +135,28 @@ func TestFoldedRowsAreSavedAgainWithALongerWindow(t *testing.T) {
 		t.Errorf("%d uses are left, want 100", got)
 	}
 }
+
+// A table whose version is over a month old takes any limit, also that of an older file.
+func TestARecordWithAShorterWindowForgetsNoUses(t *testing.T) {
+	now := Instant{MonoNS: int64(100 * time.Hour), UnixNS: 1799170000e9}
+	record := func(l Limit, of core.Incarnation, uses int64) []byte {
+		row := core.PortableRow{Incarnation: of, Row: core.Row{Granted: uses, Used: uses}}
+		row.Uses = []core.Uses{{Age: core.Stamp(l.Window / 2 / l.Tick()), N: uses}}
+		return appendRows(appendLimit(appendKey([]byte{savedTable}, Key{1, 2}), l), []core.PortableRow{row})
+	}
+	for _, age := range []time.Duration{time.Hour, newestFor + time.Hour} {
+		for _, newer := range []int64{-1000, 0, 1000} {
+			version := now.UnixNS/1e6 - age.Milliseconds()
+			long := Limit{Tokens: 100, Window: time.Hour, Version: uint64(version)}
+			short := Limit{Tokens: 100, Window: time.Minute, Version: uint64(version + newer)}
+			chunk := appendChunk(nil, now, slices.Concat(record(long, 5, 40), record(short, 5, 40), record(long, 6, 1)))
+			n := NewNode(Options{Self: 1<<32 | 8})
+			if err := n.Load(now, chunk, func(Instant) time.Duration { return time.Second }); err != nil {
+				t.Fatal(err)
+			}
+			if used := n.tables.list[0].Log.Used(); used != 41 {
+				t.Errorf("a version of %v ago, and one %d ms newer: %d uses, want 41", age, newer, used)
+			}
+		}
+	}
+}

@@ -74,6 +74,7 @@ var leeways = []leeway{
 			"If the network has lost the copies of that node's last lease, the lease can be spent again.",
 			"Without `limits.durable`, an upgrade has the same effect as a crash if the node started less than 3 s "+
 				"ago, or has not reached a majority since.",
+			"So does the stop of a node that reaches no other.",
 			"Nodes crash and lose their data directories, even one after another, and Redis fails later in the same window.",
 			"The requests that those nodes had served may be forgotten, in `strict` too."),
 		func(s *Simulation, k int, b *bound) { b.most += s.lostTokens(k, true) },
