@@ -61,7 +61,7 @@ func (in Input) addCredits(l *Limit, homes []home) {
 		if homes != nil {
 			at = homes[i]
 		}
-		usable := credit.Amount != 0 && in.Now.Before(credit.Until)
+		usable := credit.Amount > 0 && in.Now.Before(credit.Until)
 		if at.limit == l.Name && credit.Unit == l.Unit.Name && usable && l.inForce(credit.Until, in.Now) {
 			l.Reserves = append(l.Reserves, l.creditLimit(credit, at.routes))
 		}

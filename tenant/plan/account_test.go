@@ -45,6 +45,7 @@ func TestACreditContinuesOneLimitBeforeItsOverage(t *testing.T) {
 		{"pro", booked("route:export", 10, "", soon), "route:export", nil, []string{"route:export-credits"}},
 		{"pro", booked("ai", 10, "USD", now), "ai", []string{"chat"}, []string{"ai-overage"}},
 		{"pro", booked("ai", 0, "USD", soon), "ai", []string{"chat"}, []string{"ai-overage"}},
+		{"pro", booked("ai", -1, "USD", soon), "ai", []string{"chat"}, []string{"ai-overage"}},
 		{"standard", booked("ai", 10, "USD", soon), "", []string{"chat"}, nil},
 		{"pro", booked("route:export", 10, "USD", soon), "", nil, nil},
 		{"pro", booked("route:reports", 10, "", soon), "", nil, nil},
