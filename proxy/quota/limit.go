@@ -67,7 +67,7 @@ func (n *Node) compileAlone(l *plan.Limit) (*rateLimit, error) {
 // compileRule compiles a limit for the limiter. A count cannot be changed, so a correction moves the limit instead.
 func (n *Node) compileRule(l *plan.Limit) (*limiter.Rule, error) {
 	counted := l.InSteps()
-	mayBeEmpty := l.OfTier != nil || l.Corrected != 0 // see rateLimit.closed
+	mayBeEmpty := l.OfTier != nil || l.Credit != nil || l.Corrected != 0 // see rateLimit.closed
 	if mayBeEmpty {
 		counted.Requests = min(max(1, counted.Requests-l.Corrected), limiter.MaxRequests)
 	}

@@ -187,6 +187,28 @@ func TestACorrectionEndsWithoutAChangeOfPolicies(t *testing.T) {
 	}
 }
 
+// The admin API refuses such credits, but a database that was edited by hand can have them.
+func TestACreditOfZeroOrLessPaysForNothingAndIsListedAsEmpty(t *testing.T) {
+	c := newCustomer(t, "{requests: 100}, {name: paid, requests: 5, per: month}", "")
+	credits := []store.Credit{
+		{Booking: booking("zero", "paid", 0, "", time.Hour)},
+		{Booking: booking("negative", "paid", -1, "", time.Hour)},
+		{Booking: booking("expired", "paid", -1, "", -time.Hour)},
+		{Booking: booking("homeless", "gone", -1, "USD", time.Hour)},
+	}
+	c.use(store.KindAccount, store.Account{Credits: credits})
+	c.expect("/five", 200)
+	c.expect("/", 429)
+
+	p := c.limits.PlanOf("acme", "standard", time.Now())
+	buckets := p.CreditBuckets(credits, slices.Values(c.routes))
+	for i, credit := range credits {
+		if size := buckets[i].Size; size != 0 {
+			t.Errorf("the credit %s is listed with %d, want 0", credit.ID, size)
+		}
+	}
+}
+
 func TestAnAllowanceOfZeroLeavesCreditsAndOverage(t *testing.T) {
 	c := newCustomer(t, "{requests: 100}, {name: paid, requests: 0, per: month}", "")
 	hasText(t, c.expect("/", 429).body, "has too few credits for the limit paid", `"limit":0`)
