@@ -19,7 +19,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged # the tests make namespaces and mount file systems
     steps:
       - uses: actions/checkout@v5
@@ -28,7 +28,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 22
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v3 # .ci/run installs FastAPI and two linters with it
         with:
           init-shell: none
@@ -51,7 +51,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 22
+          node-version: 26
       - if: vars.PUBLISH_SITE == 'true' && github.event_name == 'push'
         id: pages
         uses: actions/configure-pages@v6
@@ -92,7 +92,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26" # its newest patch; go.mod names only the oldest Go that can build sluice
+          go-version: "1.27" # its newest patch; go.mod names only the oldest Go that can build sluice
           check-latest: true
           cache: false
       - run: make vuln # again, because it checks the standard library of the Go that runs it

@@ -20,7 +20,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26" # make vuln checks the Go that releases are built with
+          go-version: "1.27" # make vuln checks the Go that releases are built with
           check-latest: true
           cache: false
       - id: list
@@ -40,7 +40,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # The tests make namespaces and mount file systems, and a crowd needs many descriptors.
       options: --privileged --ulimit nofile=65536:65536
     steps:
@@ -50,7 +50,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 22
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none

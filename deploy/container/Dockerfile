@@ -8,7 +8,7 @@
 # docker stop sends TERM, and sluice drains. Its timeout must be longer than node.drain_delay and
 # node.drain_timeout together.
 
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -1,6 +1,6 @@
 module sluice/test/external/conformance
 
-go 1.26.8
+go 1.27.0
 
 require (
 	github.com/miekg/dns v1.1.72
