@@ -41,7 +41,7 @@ func TestTheQuotaCountsWhatAnswersSay(t *testing.T) {
 		"cost: {from: header:x-late, each: 1}":                                 38,
 		"cost: {from: json:meta.rows, price: 2}":                               74,
 		"cost: {from: json:meta.rows}, response: {body: {remove: [meta]}}":     37,
-		"cost: {from: bytes}":                                                  26,
+		"cost: {from: bytes}": 26,
 	} {
 		t.Run(settings, func(t *testing.T) {
 			g := newFixture(t, http.HandlerFunc(declaring), "routes: [{path: /*, service: app, "+settings+"}]\n")

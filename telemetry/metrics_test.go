@@ -231,11 +231,11 @@ func TestCollectorsAreMerged(t *testing.T) {
 	a.dropped.Add(2)
 	m.Collect(a.Collect)
 	expect(t, scrapeText(t, m), map[string]float64{
-		`sluice_connections{listener=":80",protocol="http/1.1"}`:                            3,
-		`sluice_config_last_reload_success`:                                                 0,
-		`sluice_ready`:                                                                      1,
-		`sluice_log_dropped_total{sink="access"}`:                                           6,
-		`sluice_log_dropped_total{sink="audit"}`:                                            1,
+		`sluice_connections{listener=":80",protocol="http/1.1"}`: 3,
+		`sluice_config_last_reload_success`:                      0,
+		`sluice_ready`:                                           1,
+		`sluice_log_dropped_total{sink="access"}`:                6,
+		`sluice_log_dropped_total{sink="audit"}`:                 1,
 		`sluice_jwks_refreshed_timestamp_seconds{issuer="quo\"te\\back\nline` + "\uFFFD\"}": 1795431600.25,
 	})
 }
