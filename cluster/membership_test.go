@@ -71,8 +71,7 @@ func TestAJoinAddressThatIsGoneIsNoWarning(t *testing.T) {
 			o.Logger = slog.New(slog.NewTextHandler(&said, nil))
 			o.Config.Join = append(o.Config.Join, "10.9.9.9:7946")
 		})
-		time.Sleep(3 * time.Minute)
-		synctest.Wait()
+		synctest.Sleep(3 * time.Minute)
 		if failed := s.nodes[1].counters.joinFailures.Load(); failed < 5 || strings.Contains(said.String(), "no member reached") {
 			t.Errorf("%d attempts have failed, and the log says:\n%s", failed, said.String())
 		}
@@ -86,8 +85,7 @@ func TestANodeThatStartsAloneKeepsTrying(t *testing.T) {
 		var said strings.Builder // written by one goroutine at a time
 		// Its join list has gw-0, which is not there.
 		s.add(1, func(o *Options) { o.Logger = slog.New(slog.NewTextHandler(&said, nil)) })
-		time.Sleep(3 * time.Minute)
-		synctest.Wait()
+		synctest.Sleep(3 * time.Minute)
 		if log := said.String(); !strings.Contains(log, "no member reached") || strings.Contains(log, `\n`) {
 			t.Errorf("the log does not say in one line why the node is alone:\n%s", log)
 		}

@@ -37,11 +37,10 @@ func hostPort(address string) (host string, port int, err *valueError) {
 	if strings.Contains(address, "://") {
 		return wrong("is a URL, not an address")
 	}
-	colon := strings.LastIndexByte(address, ':')
-	if colon < 0 {
+	host, number, hasPort := strings.CutLast(address, ":")
+	if !hasPort {
 		return wrong("has no port")
 	}
-	host, number := address[:colon], address[colon+1:]
 	if strings.HasPrefix(host, "[") && strings.HasSuffix(host, "]") {
 		host = host[1 : len(host)-1]
 		if a, err := netip.ParseAddr(host); err != nil || !a.Is6() {

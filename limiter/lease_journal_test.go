@@ -48,8 +48,7 @@ func TestAClusterKeepsItsCountsOnDisk(t *testing.T) {
 				if got := spendOn(nodes, r, 600); got != 600 {
 					t.Errorf("%d of 600 were admitted", got)
 				}
-				time.Sleep(50 * time.Millisecond)
-				synctest.Wait()
+				synctest.Sleep(50 * time.Millisecond)
 				for i := 0; i < len(dirs) && c.powerCut; i++ {
 					dirs[i] = journaltest.Crash(t, dirs[i])
 				}

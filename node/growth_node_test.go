@@ -191,6 +191,5 @@ func (n *grownNode) reload() {
 
 // pass lets all periodic jobs run for some time.
 func pass(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }

@@ -7,7 +7,6 @@ import (
 	"runtime/metrics"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"sluice/internal/memory"
 	"sluice/internal/resources"
@@ -47,8 +46,7 @@ func TestAnUpgradeKeepsGarbageSmallIfTwoProcessesExceedGOMEMLIMIT(t *testing.T) 
 
 			ctx, cancel := context.WithCancel(t.Context())
 			go l.shareWith(ctx, os.Getpid(), func(err error) { t.Errorf("the upgrade is declined: %v", err) })
-			time.Sleep(2 * sharePoll)
-			synctest.Wait()
+			synctest.Sleep(2 * sharePoll)
 			wantGCPercent(t, "beside the other process", want)
 			if got := memory.Limit(); got != l.soft {
 				t.Errorf("load shedding follows a limit of %d bytes, want %d", got, l.soft)

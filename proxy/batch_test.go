@@ -87,8 +87,7 @@ func TestALineInABatchReachesTheDiskInTime(t *testing.T) {
 			if got, want := g.backlog.inBatches(), requests%batchSize; got != want {
 				t.Fatalf("%d of %d requests wait, want %d", got, requests, want)
 			}
-			time.Sleep(300 * time.Millisecond)
-			synctest.Wait()
+			synctest.Sleep(300 * time.Millisecond)
 			if got := g.linesOnDisk(); got != sent {
 				t.Fatalf("%d lines are on disk, want %d", got, sent)
 			}

@@ -79,8 +79,7 @@ func TestLinesAreWrittenWithinAFlush(t *testing.T) {
 		if n := out.count(); n != 0 {
 			t.Errorf("%d lines at once, want them batched", n)
 		}
-		time.Sleep(flushEvery)
-		synctest.Wait()
+		synctest.Sleep(flushEvery)
 		if n := out.count(); n != 1 {
 			t.Errorf("%d lines after a flush, want 1", n)
 		}
@@ -141,8 +140,7 @@ func TestAFlushJoinsTheShardsThatFitOneBatch(t *testing.T) {
 				a.end(i, append(a.batchLocked(&a.shards[i]), line...))
 				want += line
 			}
-			time.Sleep(flushEvery)
-			synctest.Wait()
+			synctest.Sleep(flushEvery)
 			if out.writes != c.writes || out.lines.String() != want {
 				t.Errorf("%+v: %d writes of %d bytes, want both lines in order", c, out.writes, out.lines.Len())
 			}
@@ -226,8 +224,7 @@ func TestBatchesComeBackAfterAStall(t *testing.T) {
 			for range 50 {
 				a.Write(fullRecord())
 			}
-			time.Sleep(flushEvery)
-			synctest.Wait()
+			synctest.Sleep(flushEvery)
 		}
 		if n := a.Dropped(); n != 0 || out.count() != 1000 {
 			t.Errorf("%d dropped, %d written, want 0 and 1000", n, out.count())
@@ -243,8 +240,7 @@ func TestBrokenDiskCountsAndWarnsOnce(t *testing.T) {
 		stop := run(t, a)
 		for range 5 {
 			a.Write(fullRecord())
-			time.Sleep(flushEvery)
-			synctest.Wait()
+			synctest.Sleep(flushEvery)
 		}
 		stop()
 		if n := a.Dropped(); n != 5 {

@@ -22,8 +22,8 @@ func Public(text string) string {
 	rest, query, _ := strings.Cut(rest, "?")
 	// Passwords in URLs are often not escaped, so everything up to the last @ is hidden.
 	host, path, _ := strings.Cut(rest, "/")
-	if at := strings.LastIndexByte(rest, '@'); scheme != "" && at >= 0 {
-		host, path, _ = strings.Cut(rest[at+1:], "/")
+	if _, after, found := strings.CutLast(rest, "@"); scheme != "" && found {
+		host, path, _ = strings.Cut(after, "/")
 		host = hidden + "@" + host
 	}
 	text = scheme + host

@@ -343,8 +343,7 @@ func TestAStuckDiskIsGivenUp(t *testing.T) {
 			t.Errorf("stats %+v", s)
 		}
 		close(gate)
-		time.Sleep(2 * retryBackoff.Min)
-		synctest.Wait()
+		synctest.Sleep(2 * retryBackoff.Min)
 		if s := r.Stats(); !s.Active || s.Err != nil {
 			t.Errorf("the journal stays inactive: %+v", s)
 		}

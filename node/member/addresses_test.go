@@ -189,8 +189,7 @@ func TestNoSharedRequestCountsTwiceOrOutsideItsWindow(t *testing.T) {
 			c.network.Shape(link)
 			for step := range 150 {
 				l.play(step)
-				time.Sleep(l.upTo(400 * time.Millisecond >> l.random.IntN(4)))
-				synctest.Wait()
+				synctest.Sleep(l.upTo(400 * time.Millisecond >> l.random.IntN(4)))
 				for _, n := range c.nodes {
 					l.judge(n)
 				}

@@ -272,8 +272,7 @@ func TestAFileThatCannotBeWatchedIsPolled(t *testing.T) {
 			Apply: func(*conf.Document) conf.Problems { return nil },
 		})
 		go r.Run(t.Context())
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		for _, warning := range []string{"configuration file is polled", "configuration file cannot be read"} {
 			if strings.Count(log.String(), `level=WARN msg="`+warning) != 1 {
 				t.Errorf("want the warning %q once in %s", warning, &log)
@@ -282,8 +281,7 @@ func TestAFileThatCannotBeWatchedIsPolled(t *testing.T) {
 
 		must.Do(os.Mkdir(dir, 0o700))
 		save(t, path, oneRoute+"limits: {anonymous: {requests: 7}}\n")
-		time.Sleep(10 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Second)
 		if got := r.InForce().Limits.Anonymous.Requests; got != 7 || r.Trouble() != nil {
 			t.Errorf("after ten seconds, the limit is %d and the trouble %v", got, r.Trouble())
 		}

@@ -172,16 +172,14 @@ func TestWaitingEnds(t *testing.T) {
 		s.ask(t.Context(), 2)
 		s.ask(t.Context(), 3)
 		s.want(2, 5)
-		time.Sleep(wait)
-		synctest.Wait()
+		synctest.Sleep(wait)
 		if s.rejected[1] != 3 || s.rejected[2]+s.rejected[3] != 0 {
 			t.Errorf("rejected after %v, by caller: %v; want the 3 of caller 1, since the others have no place",
 				wait, s.rejected)
 		}
 		s.end(1)
 		s.want(2, 1)
-		time.Sleep(longest - wait)
-		synctest.Wait()
+		synctest.Sleep(longest - wait)
 		if n := s.rejected[2] + s.rejected[3]; n != 1 {
 			t.Errorf("%d requests of the callers 2 and 3 were rejected after %v; want the one that still waited",
 				n, longest)

@@ -40,8 +40,7 @@ func TestRequestsInFlightTurnNoOthersIntoCreditsOrOverage(t *testing.T) {
 			var inFlight []func(ending) answer
 			paid, failures := 0, random.Float64()
 			for toSend := random.IntN(40); toSend > 0 || len(inFlight) > 0; {
-				time.Sleep(time.Duration(random.IntN(200)) * time.Millisecond)
-				synctest.Wait()
+				synctest.Sleep(time.Duration(random.IntN(200)) * time.Millisecond)
 				if toSend > 0 && (len(inFlight) == 0 || random.IntN(4) > 0) {
 					inFlight = append(inFlight, c.begin(new(exchange), "/"))
 					toSend--
@@ -156,8 +155,7 @@ func TestASubscriptionIsChargedAfterTenMinutesHoweverItEnds(t *testing.T) {
 			x := new(exchange)
 			end := c.begin(x, "/")
 			x.BecomeStream()
-			time.Sleep(open)
-			synctest.Wait()
+			synctest.Sleep(open)
 			end(ending{by: outcome.Failure})
 			time.Sleep(maxHold)
 			overage := c.invoice(usage.Overage, "plan", "")
@@ -179,8 +177,7 @@ func TestAShortLimitHoldsACallOnlyForAPartOfItsWindow(t *testing.T) {
 			x := new(exchange)
 			x.UseTerms(Returnable)
 			c.begin(x, "/")
-			time.Sleep(took)
-			synctest.Wait()
+			synctest.Sleep(took)
 			x.Void()
 			c.has(want)
 		})

@@ -46,8 +46,7 @@ func TestOneReviewReachesEveryStream(t *testing.T) {
 		if n := r.Count()[kindGRPC]; n != 2*manyStreams {
 			t.Errorf("%d streams are counted, want %d", n, 2*manyStreams)
 		}
-		time.Sleep(reviewEvery)
-		synctest.Wait()
+		synctest.Sleep(reviewEvery)
 		for i := range manyStreams {
 			if expired[i].reason.Load() != lapses[caller.TokenExpired] || valid[i].reason.Load() != nil {
 				t.Fatalf("the expired stream %d was ended for %v, the valid one for %v",
@@ -57,8 +56,7 @@ func TestOneReviewReachesEveryStream(t *testing.T) {
 			r.remove(valid[i])
 		}
 
-		time.Sleep(reviewEvery)
-		synctest.Wait()
+		synctest.Sleep(reviewEvery)
 		if r.reviewDue.Load() {
 			t.Error("the timer runs without streams")
 		}
@@ -78,14 +76,12 @@ func TestAStreamThatBeginsDuringAReviewGetsTheNextOne(t *testing.T) {
 			r.remove(addExpired(r))
 			time.Sleep(reviewEvery)
 			s := addExpired(r)
-			time.Sleep(reviewEvery)
-			synctest.Wait()
+			synctest.Sleep(reviewEvery)
 			if s.reason.Load() == nil {
 				t.Fatal("the stream was not reviewed")
 			}
 			r.remove(s)
-			time.Sleep(reviewEvery)
-			synctest.Wait()
+			synctest.Sleep(reviewEvery)
 		}
 	})
 }

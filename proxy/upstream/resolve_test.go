@@ -101,8 +101,7 @@ func TestANameIsFollowedInDNS(t *testing.T) {
 			{"others", func() { dns.set("127.0.0.4", "127.0.0.3", "127.0.0.4") }, "127.0.0.3:8000 127.0.0.4:8000"},
 		} {
 			step.change()
-			time.Sleep(lookupInterval + minLookupInterval)
-			synctest.Wait()
+			synctest.Sleep(lookupInterval + minLookupInterval)
 			got := strings.Join(slices.DeleteFunc(strings.Fields(addresses(s)), func(a string) bool { return a == other }), " ")
 			if got != step.want {
 				t.Errorf("%s: requests go to %q, want %q", step.name, got, step.want)
@@ -294,8 +293,7 @@ func TestAnUnreachableEndpointGetsNoRequests(t *testing.T) {
 		mu.Lock()
 		up["127.0.0.2:1"] = true
 		mu.Unlock()
-		time.Sleep(retryConnect + 2*tick)
-		synctest.Wait()
+		synctest.Sleep(retryConnect + 2*tick)
 		if got := len(s.table.Load().members); got != 2 {
 			t.Errorf("%d endpoints have requests once a second one is back, want 2", got)
 		}

@@ -92,8 +92,7 @@ func TestEachAlertIsAnIncidentOfItsOwn(t *testing.T) {
 		defer stop()
 		pass := func(node string, used float64) {
 			r.set(node, used)
-			time.Sleep(2 * time.Minute)
-			synctest.Wait()
+			synctest.Sleep(2 * time.Minute)
 		}
 		fail := func(err error) {
 			r.mu.Lock()

@@ -91,8 +91,7 @@ func TestTheFileIsWrittenOnlyWhenItIsOursAndHasChanged(t *testing.T) {
 		})
 		wantWritten := func(what string, d time.Duration, want bool) {
 			t.Helper()
-			time.Sleep(d)
-			synctest.Wait()
+			synctest.Sleep(d)
 			if err := newWatch().Load(path); err != nil {
 				t.Fatal(err)
 			}

@@ -89,8 +89,7 @@ func TestAWithdrawnKeySet_EndsItsTokens(t *testing.T) {
 			t.Fatalf("before: %+v, %v", id, err)
 		}
 		withdrawn.Store(true)
-		time.Sleep(2 * time.Minute)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Minute)
 		refused(t, v, token, time.Now(), ReasonUnknownKey)
 		if !id.Withdrawn() {
 			t.Error("the identity does not say that its key was withdrawn")

@@ -42,8 +42,7 @@ func TestLastGoodKeys_StayWhileTheIssuerIsDown(t *testing.T) {
 		v, _ := inBubble(t, i, KeyStoreOptions{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		token := issuertest.Token(t, i, issuer.Claims{Tenant: "acme", TTL: 24 * time.Hour})
 		i.SetDown(true)
-		time.Sleep(3 * time.Hour)
-		synctest.Wait()
+		synctest.Sleep(3 * time.Hour)
 		if _, err := v.Verify(token, time.Now()); err != nil {
 			t.Fatalf("after three hours of outage: %v", err)
 		}
@@ -59,8 +58,7 @@ func TestLastGoodKeys_StayWhileTheIssuerIsDown(t *testing.T) {
 			t.Errorf("%d warnings, want one for each doubling", n)
 		}
 		i.SetDown(false)
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		if st := v.Stats()[0].Keys; st.Age > time.Minute || st.Error != "" {
 			t.Errorf("after the outage: %+v", st)
 		}
@@ -175,8 +173,7 @@ func TestRefreshes_FollowCacheControlWithinBounds(t *testing.T) {
 			if next := s.untilNext(); next < c.from || next > c.to {
 				t.Errorf("%q: next refresh in %v, want %v to %v", c.header, next, c.from, c.to)
 			}
-			time.Sleep(c.to)
-			synctest.Wait()
+			synctest.Sleep(c.to)
 			if n := i.Fetches(); n != 2 {
 				t.Errorf("%q: %d fetches after %v, want 2", c.header, n, c.to)
 			}
@@ -206,8 +203,7 @@ func TestBadResponses_LeaveTheKeysAsTheyAre(t *testing.T) {
 				}
 			}), KeyStoreOptions{})
 			bad.Store(true)
-			time.Sleep(2 * time.Minute)
-			synctest.Wait()
+			synctest.Sleep(2 * time.Minute)
 			if st := v.Stats()[0].Keys; st.Failures == 0 || st.Keys != 3 {
 				t.Errorf("%s: stats %+v, want failures and 3 keys", name, st)
 			}
@@ -256,15 +252,13 @@ func TestKeySetsOutOfUse_AreForgottenAfterAGrace(t *testing.T) {
 		time.Sleep(4 * time.Minute)
 		good("in its grace period")
 		ks.Use(v.KeySets()...) // in use again
-		time.Sleep(2 * time.Minute)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Minute)
 		good("in use again")
 		if n := i.Fetches(); n != 1 {
 			t.Errorf("%d fetches, want the first alone", n)
 		}
 		ks.Use()
-		time.Sleep(5*time.Minute + time.Second)
-		synctest.Wait()
+		synctest.Sleep(5*time.Minute + time.Second)
 		if n := len(*ks.live.Load()); n != 0 {
 			t.Errorf("%d key sets after the grace period", n)
 		}
@@ -300,8 +294,7 @@ func TestAKeyFile_IsReadAgainWhenItChanges(t *testing.T) {
 		}
 		i.Retire()
 		write()
-		time.Sleep(6 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(6 * time.Second)
 		if _, err := v.Verify(issuertest.Token(t, i, issuer.Claims{}), time.Now()); err != nil {
 			t.Error(err)
 		}

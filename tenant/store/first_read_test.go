@@ -144,8 +144,7 @@ func TestWhenADatabaseCountsAsDown(t *testing.T) {
 				case 'r':
 					first.respond()
 				}
-				time.Sleep(time.Second)
-				synctest.Wait()
+				synctest.Sleep(time.Second)
 			}
 			if got != want {
 				t.Errorf("%s: down after %v, want %v (0: never)", steps, got, want)

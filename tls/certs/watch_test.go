@@ -150,8 +150,7 @@ func TestACertificateThatIsNotValidYetIsServedLater(t *testing.T) {
 			after time.Duration
 			want  int64
 		}{{5 * time.Second, now.serial}, {recheckAfter + time.Second, later.serial}} {
-			time.Sleep(c.after)
-			synctest.Wait()
+			synctest.Sleep(c.after)
 			if got := serialOf(t, s, hello("a.example")); got != c.want {
 				t.Errorf("after %v more: serves %d, want %d", c.after, got, c.want)
 			}

@@ -78,9 +78,9 @@ func parse(group, text string, lists map[string][]string) (shapes []template, er
 		switch kind {
 		case "==":
 			s := template{group: group, name: name, line: line, times: 1}
-			if i := strings.LastIndex(name, " ×"); i > 0 {
-				s.name = name[:i]
-				if s.times, err = strconv.Atoi(name[i+len(" ×"):]); err != nil {
+			if before, times, found := strings.CutLast(name, " ×"); found && before != "" {
+				s.name = before
+				if s.times, err = strconv.Atoi(times); err != nil {
 					return nil, fmt.Errorf("line %d: %w", line, err)
 				}
 			}

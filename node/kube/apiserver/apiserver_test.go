@@ -188,8 +188,7 @@ func TestOneNodeLeadsAtATime(t *testing.T) {
 		leaderAfter := func(d time.Duration) int {
 			var leaders []int
 			for range d / time.Second {
-				time.Sleep(time.Second)
-				synctest.Wait()
+				synctest.Sleep(time.Second)
 				leaders = nil
 				for i := range nodes {
 					if nodes[i].leads.Load() {
