@@ -285,7 +285,7 @@ func (e *Endpoint) http2Request(ctx context.Context, out *Request, body *streamB
 // http2Failed ends an exchange that got no response.
 func (in *Response) http2Failed(err error) *Error {
 	s := in.h2
-	slow := s.body != nil && in.watchdog.client.Load()
+	slow := s.body != nil && in.watchdog.awaitsClient()
 	midUpload := s.isMidUpload()
 	cause, why := in.http2End()
 	clientErr := s.close(in)
@@ -324,7 +324,7 @@ func (s *stream) read(in *Response, p []byte) (int, error) {
 		}
 		in.err = io.EOF
 	default:
-		slow := s.body != nil && in.watchdog.client.Load()
+		slow := s.body != nil && in.watchdog.awaitsClient()
 		cause, why := in.http2End()
 		f := failure(err, cause, why, slow)
 		f.Sent, f.BodyRead = true, true

@@ -266,7 +266,7 @@ func (in *Response) endBody(err error) error {
 // failConn releases the connection after err, and classifies that. It also returns why the exchange was aborted, or 0.
 func (in *Response) failConn(err error) (*Error, Kind) {
 	up := in.up
-	slow := up != nil && in.c.watchdog.client.Load()
+	slow := up != nil && in.c.watchdog.awaitsClient()
 	stalls := slow && in.c.watchdog.clientStalls()
 	cause, why := in.releaseConn(false)
 	f := failure(err, cause, why, slow)

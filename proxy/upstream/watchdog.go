@@ -49,6 +49,8 @@ type watchdog struct {
 	idle     time.Duration
 	cause    Kind // why the exchange was aborted; 0: it was not
 
+	clientAtAbort bool // the value of client when the ticker aborted the exchange
+
 	outlasts bool          // the end of ctx interrupts the exchange while it is awaiting
 	timeLeft time.Duration // for the response, when it was interrupted; 0: it was not
 
@@ -86,7 +88,7 @@ func (w *watchdog) end() (cause Kind, why error) {
 	if cause == Canceled && w.ctx != nil {
 		why = context.Cause(w.ctx)
 	}
-	w.ctx, w.cause = nil, 0
+	w.ctx, w.cause, w.clientAtAbort = nil, 0, false
 	w.mu.Unlock()
 	return cause, why
 }
@@ -155,7 +157,16 @@ func (w *watchdog) check(now time.Time) {
 	default:
 		return
 	}
+	w.clientAtAbort = w.client.Load()
 	w.abort()
+}
+
+// awaitsClient reports whether the exchange is waiting for the client's body, or was when the ticker aborted it. The
+// abort may have ended that wait, so client alone would blame the upstream for a client that has stalled.
+func (w *watchdog) awaitsClient() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.clientAtAbort || w.client.Load()
 }
 
 // clientStalls reports whether the exchange is waiting for the client's body, and nothing has moved for [patience].

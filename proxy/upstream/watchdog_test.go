@@ -182,6 +182,25 @@ func TestTheWatchdogBlamesTheSideThatIsWaitedFor(t *testing.T) {
 	}
 }
 
+func TestAnAbortDoesNotHideThatTheClientStalled(t *testing.T) {
+	var w watchdog
+	w.abort = func() { w.client.Store(false) } // it interrupts the read of the client's body
+	now := time.Now()
+	for _, stalls := range []bool{true, false} {
+		w.begin(t.Context(), &Request{Timeouts: Timeouts{Idle: time.Second}}, sending)
+		if w.awaitsClient() {
+			t.Error("a new exchange waits for the client of the last one")
+		}
+		w.client.Store(stalls)
+		w.check(now)
+		w.check(now.Add(time.Second))
+		awaits := w.awaitsClient()
+		if cause, _ := w.end(); cause != IdleTimeout || awaits != stalls {
+			t.Errorf("the client stalls: %v; ended by %v, and waits for the client: %v", stalls, cause, awaits)
+		}
+	}
+}
+
 func TestTheWatchdogIsPassiveAndExact(t *testing.T) {
 	aborted := 0
 	w := watchdog{abort: func() { aborted++ }}
