@@ -5,6 +5,9 @@ go 1.27.0
 // Old CAs wrote such numbers. They say nothing about trust, and OpenSSL accepts them.
 godebug x509negativeserial=1
 
+// TLS prefers X25519 and P-256 to P-384 and P-521, which cost many times as much in each handshake.
+godebug tlsdemote256ecc=0
+
 ignore ./node/admin/ui/node_modules
 
 require (

@@ -111,6 +111,8 @@ func TestServerSpeaks(t *testing.T) {
 		"TLS 1.2": {client: func(c *tls.Config) { c.MaxVersion = tls.VersionTLS12 }, check: func(s tls.ConnectionState) bool {
 			return s.Version == tls.VersionTLS12 && slices.Contains(suites(false), s.CipherSuite)
 		}},
+		"TLS 1.2 with all curves": {client: func(c *tls.Config) { c.MaxVersion = tls.VersionTLS12 },
+			check: func(s tls.ConnectionState) bool { return s.CurveID == tls.X25519 }}, // by the godebug line in go.mod
 		"TLS 1.2 when 1.3 is the least": {min: "1.3", refuse: true, client: func(c *tls.Config) { c.MaxVersion = tls.VersionTLS12 }},
 		"TLS 1.1":                       {refuse: true, client: func(c *tls.Config) { c.MinVersion, c.MaxVersion = tls.VersionTLS10, tls.VersionTLS11 }},
 		"CBC": {refuse: true, client: func(c *tls.Config) {
