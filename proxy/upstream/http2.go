@@ -324,9 +324,9 @@ func (s *stream) read(in *Response, p []byte) (int, error) {
 		}
 		in.err = io.EOF
 	default:
-		slow := s.body != nil && in.watchdog.awaitsClient()
+		// The client is never taken for slow here, because a bidirectional stream waits for it nearly all the time.
 		cause, why := in.http2End()
-		f := failure(err, cause, why, slow)
+		f := failure(err, cause, why, false)
 		f.Sent, f.BodyRead = true, true
 		f.midUpload = s.isMidUpload()
 		if f.Kind == Reset {
