@@ -158,15 +158,20 @@ func TestWhoIsBlamedForABrokenUpload(t *testing.T) {
 	}
 }
 
-func TestAStreamThatHangsWithinItsResponseIsTheServicesTimeout(t *testing.T) {
-	for _, clientHTTP2 := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			way := uploadWay{clientHTTP2: clientHTTP2, serviceHTTP2: true, length: -1}
-			status, line, failures := playUpload(t, way, func(u *openUpload) { close(u.respond) })
-			if status != 200 || line["status"] != 504.0 || failures != 0 {
-				t.Errorf("%+v: got %d, logged as %v (%v), and %d failures; want 200, 504 and 0",
-					way, status, line["status"], line["error"], failures)
-			}
-		})
+func TestWhoIsBlamedForAStallWithinTheResponse(t *testing.T) {
+	for length, logged := range map[int64]float64{
+		-1:       504, // may be a bidirectional stream, whose client owes nothing
+		10 << 20: 499,
+	} {
+		for _, clientHTTP2 := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				way := uploadWay{clientHTTP2: clientHTTP2, serviceHTTP2: true, length: length}
+				status, line, failures := playUpload(t, way, func(u *openUpload) { close(u.respond) })
+				if status != 200 || line["status"] != logged || failures != 0 {
+					t.Errorf("%+v: got %d, logged as %v (%v), and %d failures; want 200, %v and 0",
+						way, status, line["status"], line["error"], failures, logged)
+				}
+			})
+		}
 	}
 }

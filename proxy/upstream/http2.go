@@ -324,9 +324,10 @@ func (s *stream) read(in *Response, p []byte) (int, error) {
 		}
 		in.err = io.EOF
 	default:
-		// The client is never taken for slow here, because a bidirectional stream waits for it nearly all the time.
+		// Only a client that has declared a length owes more. A bidirectional stream waits for its client nearly always.
+		slow := s.body != nil && s.body.out.BodyLength > 0 && in.watchdog.awaitsClient()
 		cause, why := in.http2End()
-		f := failure(err, cause, why, false)
+		f := failure(err, cause, why, slow)
 		f.Sent, f.BodyRead = true, true
 		f.midUpload = s.isMidUpload()
 		if f.Kind == Reset {
