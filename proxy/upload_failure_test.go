@@ -22,6 +22,7 @@ type openUpload struct {
 	leave   func()
 	service net.Conn      // the service's end of its connection
 	respond chan struct{} // closed: the service begins its response
+	deaf    chan struct{} // closed: the service reads no more of the body
 }
 
 // flow sends ten parts a second, and then waits for half a second.
@@ -42,7 +43,7 @@ type uploadWay struct {
 // playUpload lets an upload flow for 2 s, and then end. It returns the status that the client has got or 0, the line of
 // the access log, and the failures that are counted against the service.
 func playUpload(t *testing.T, way uploadWay, end func(*openUpload)) (status int, line map[string]any, failures uint64) {
-	u := &openUpload{respond: make(chan struct{})}
+	u := &openUpload{respond: make(chan struct{}), deaf: make(chan struct{})}
 	accepted := make(chan net.Conn, 1)
 	server := &http.Server{Protocols: new(http.Protocols)}
 	server.Protocols.SetHTTP1(true)
@@ -56,7 +57,17 @@ func playUpload(t *testing.T, way uploadWay, end func(*openUpload)) (status int,
 		ended := make(chan struct{})
 		go func() {
 			defer close(ended)
-			io.Copy(io.Discard, r.Body)
+			for {
+				select {
+				case <-u.deaf:
+					<-r.Context().Done()
+					return
+				default:
+				}
+				if _, err := io.CopyN(io.Discard, r.Body, 1000); err != nil {
+					return
+				}
+			}
 		}()
 		select {
 		case <-u.respond:
@@ -170,6 +181,25 @@ func TestWhoIsBlamedForAStallWithinTheResponse(t *testing.T) {
 				if status != 200 || line["status"] != logged || failures != 0 {
 					t.Errorf("%+v: got %d, logged as %v (%v), and %d failures; want 200, %v and 0",
 						way, status, line["status"], line["error"], failures, logged)
+				}
+			})
+		}
+	}
+}
+
+func TestAServiceThatRespondsAndStopsReadingDoesNotHoldTheRequest(t *testing.T) {
+	for _, length := range []int64{-1, 10 << 20} {
+		for _, clientHTTP2 := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				way := uploadWay{clientHTTP2: clientHTTP2, serviceHTTP2: true, length: length}
+				_, line, _ := playUpload(t, way, func(u *openUpload) {
+					close(u.respond)
+					close(u.deaf)
+					go u.body.Write(make([]byte, 9<<20)) // more than all windows; playUpload ends it
+				})
+				const latest = 13_000 // the upload has flowed for 2.4 s, and the idle timeout is 10 s
+				if line["status"] != 504.0 || line["duration_ms"].(float64) > latest {
+					t.Errorf("%+v: logged as %v after %v ms, want 504 within %d ms", way, line["status"], line["duration_ms"], latest)
 				}
 			})
 		}

@@ -63,6 +63,8 @@ type stream struct {
 	probe     bool        // a health check
 	exclusive bool        // it needs a connection for itself: see hasLargeHead
 	response  *http.Response
+	closeBody sync.Once     // of response; each Close returns the unread bytes to the connection's window
+	unwatch   func() bool   // undoes closeOnAbort; nil: not needed
 	sent      chan struct{} // closed when the transport has written the request, or given up; nil without a body
 	closeSent sync.Once
 	hooks     httptrace.ClientTrace
@@ -144,6 +146,7 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 	s.window.length.Store(response.ContentLength)
 	if s.body != nil {
 		s.body.commit()
+		s.closeOnAbort(ctx)
 	}
 	in.watchdog.enter(receiving)
 	in.Status = response.StatusCode
@@ -168,6 +171,22 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 	in.judgeStatus()
 	return nil
 }
+
+// closeOnAbort lets the end of ctx end a stream whose response has begun before the request's body was sent. While the
+// transport waits for the upstream's window, it notices nothing but the closing of the response.
+func (s *stream) closeOnAbort(ctx context.Context) {
+	if s.progress.Load() != streamUnwritten {
+		return
+	}
+	s.unwatch = context.AfterFunc(ctx, func() {
+		if !s.body.hasFailed() { // or else the transport does not wait, and the client may still read the response
+			s.closeResponse()
+		}
+	})
+}
+
+// closeResponse closes the response's body, or waits for the call that does.
+func (s *stream) closeResponse() { s.closeBody.Do(func() { s.response.Body.Close() }) }
 
 // trace returns what the transport calls for the stream.
 func (s *stream) trace(on1xx func(int, http.Header), outlasts bool) *httptrace.ClientTrace {
@@ -354,9 +373,12 @@ func (s *stream) close(in *Response) (clientErr error) {
 
 // reset ends the stream at the upstream, unless it is complete.
 func (s *stream) reset() {
+	if s.unwatch != nil {
+		s.unwatch()
+	}
 	s.cancel(errAborted)
 	if s.response != nil {
-		s.response.Body.Close()
+		s.closeResponse()
 	}
 	s.closeWindow()
 }

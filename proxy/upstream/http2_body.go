@@ -154,6 +154,13 @@ func (b *streamBody) fetch(most int64) {
 	b.changed.Broadcast()
 }
 
+// hasFailed reports whether a read of the client's body has failed.
+func (b *streamBody) hasFailed() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return eofIsNil(b.err) != nil
+}
+
 // cut ends reading without waiting for the client's body.
 func (b *streamBody) cut() {
 	b.mu.Lock()
