@@ -30,6 +30,9 @@ ROOMY := GOGC=400 GOMEMLIMIT=1GiB
 # Without inlining, the race detector's build takes half the time. It skips SQLite, a fifth of all source, which is C
 # that was translated to Go and has locks of its own.
 RACE := -race '-gcflags=all=-l -dwarf=false' '-gcflags=modernc.org/...=-l -dwarf=false -race=false'
+# Without the detector, SQLite would call allocators that do not tell it of reused memory. The linker may take SQLite's
+# copy of generic code, such as sync.Map's, for all packages, and the detector would then report races that are none.
+RACE_ENV := CGO_ENABLED=1 GOEXPERIMENT=nosizespecializedmalloc
 
 .PHONY: help
 help:
@@ -84,7 +87,7 @@ integration: ## Of make test-all, only test/timed, test/e2e and test/generated.
 only: tested ## Some tests of one folder: make only DIR=proxy [RUN='TestA|TestB'] [WITH=race or short].
 	$(if $(DIR),,$(error make only needs a folder, such as DIR=proxy))
 	$(if $(filter-out race short,$(WITH)),$(error WITH must be race or short))
-	$(if $(filter race,$(WITH)),CGO_ENABLED=1) $(GO) test -C $(DIR) -vet=off -timeout 30m -parallel 3 \
+	$(if $(filter race,$(WITH)),$(RACE_ENV)) $(GO) test -C $(DIR) -vet=off -timeout 30m -parallel 3 \
 	  $(subst race,$(RACE),$(WITH:short=-short)) $(if $(RUN),-run '^($(RUN))$$') $(TEST_FLAGS)
 long: ## One long suite: make long SUITE=access [SEED=17] [MINUTES=10]. Without SUITE, list them.
 	@$(LONG) $(SUITE)
@@ -104,7 +107,7 @@ gotest = bin/gotestsum --format pkgname --format-icons text --format-hide-empty-
 NORACE = $(GO) tool -C test/tools norace <bin/test-output/test-race.json
 .PHONY: test-race test-norace test-computing test-tools test-timed test-e2e prebuilt older-releases race-binary modules
 test-race: tested bin/gotestsum
-	CGO_ENABLED=1 $(call gotest) -p $(PACKAGES) $(RACE) ./...
+	$(RACE_ENV) $(call gotest) -p $(PACKAGES) $(RACE) ./...
 test-norace:
 	@args=$$($(NORACE) tests); $(call gotest) $$args
 test-computing:
@@ -122,7 +125,7 @@ prebuilt: tested $(MODULES)
 older-releases:
 	$(ROOMY) $(GO) run ./internal/testkit/prebuild -all
 race-binary:
-	CGO_ENABLED=1 $(ROOMY) $(GO) build $(RACE) -ldflags '$(LDFLAGS)' -o bin/race/sluice ./cmd/sluice
+	$(RACE_ENV) $(ROOMY) $(GO) build $(RACE) -ldflags '$(LDFLAGS)' -o bin/race/sluice ./cmd/sluice
 env-%:
 	@test/environments/install $*
 modules: $(MODULES)
@@ -141,8 +144,8 @@ GO_FILES = $$(find * -name node_modules -prune -o -path bin -prune -o -name '*.g
 lint: lint-go lint-helpers lint-ui lint-scripts ## vet, staticcheck, dead code, format, modules, the admin UI and scripts.
 # With the race detector on, vet and staticcheck read the packages that the unit tests have compiled.
 lint-go: formatted
-	CGO_ENABLED=1 $(GO) vet $(RACE) ./...
-	staticcheck=$$($(GO) tool -C test/tools -n staticcheck); CGO_ENABLED=1 GOFLAGS="$$GOFLAGS $(RACE)" $$staticcheck ./...
+	$(RACE_ENV) $(GO) vet $(RACE) ./...
+	staticcheck=$$($(GO) tool -C test/tools -n staticcheck); $(RACE_ENV) GOFLAGS="$$GOFLAGS $(RACE)" $$staticcheck ./...
 	test/tools/deadcode.sh
 	$(GO) mod tidy -diff
 	deploy/chart.sh current
