@@ -88,7 +88,8 @@ func (w *watchdog) end() (cause Kind, why error) {
 	if cause == Canceled && w.ctx != nil {
 		why = context.Cause(w.ctx)
 	}
-	w.ctx, w.cause, w.clientAtAbort = nil, 0, false
+	w.ctx, w.cause = nil, 0
+	w.clientAtAbort = false
 	w.mu.Unlock()
 	return cause, why
 }
