@@ -23,3 +23,29 @@ func TestNginxMirrorWithoutATarget(t *testing.T) {
 		t.Errorf("there is no remark about the mirror in\n%s", text)
 	}
 }
+
+// With off, nginx passes a request to no other server, whatever the number of tries is.
+func TestNginxRetriesThatAreOffStayOff(t *testing.T) {
+	for _, c := range []struct {
+		server, location string
+		attempts         int
+	}{
+		{"", "proxy_next_upstream off;", 1},
+		{"", "proxy_next_upstream off; proxy_next_upstream_tries 3;", 1},
+		{"proxy_next_upstream_tries 3;", "proxy_next_upstream off;", 1},
+		{"proxy_next_upstream off;", "proxy_next_upstream_tries 3;", 1},
+		{"proxy_next_upstream off;", "proxy_next_upstream error; proxy_next_upstream_tries 3;", 3},
+		{"proxy_next_upstream_tries 3;", "", 3},
+	} {
+		text := "server { " + c.server + " location / { proxy_pass http://a; " + c.location + " } }"
+		for _, text := range []string{text, strings.NewReplacer("proxy_", "grpc_", "http:", "grpc:").Replace(text)} {
+			d, err := imported(t, text)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := d.Services[0].Value.Retry.Attempts; got != c.attempts {
+				t.Errorf("%s: got %d attempts, want %d", text, got, c.attempts)
+			}
+		}
+	}
+}

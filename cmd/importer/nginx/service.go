@@ -242,8 +242,12 @@ var retryConditions = map[string][]string{
 	"off":            {},
 }
 
-// retries carries over when a request goes to the next upstream, and how often.
+// retries carries over when a request goes to the next upstream, and how often. As in nginx, off overrides the
+// number of tries.
 func (m *migration) retries(s *scope, service *conf.Service, e *draft.Route) {
+	if n, err := strconv.Atoi(m.upstreamSetting(s, "next_upstream_tries")); err == nil && n > 0 {
+		service.Retry.Attempts = min(n, 10)
+	}
 	for _, name := range []string{"proxy_next_upstream", "grpc_next_upstream"} {
 		d := s.one(name)
 		if d == nil {
@@ -260,9 +264,6 @@ func (m *migration) retries(s *scope, service *conf.Service, e *draft.Route) {
 			service.Retry = conf.Retry{Attempts: 1}
 		}
 		m.use(d)
-	}
-	if n, err := strconv.Atoi(m.upstreamSetting(s, "next_upstream_tries")); err == nil && n > 0 {
-		service.Retry.Attempts = min(n, 10)
 	}
 }
 
