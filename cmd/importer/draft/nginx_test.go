@@ -24,11 +24,13 @@ func TestNginxMirrorWithoutATarget(t *testing.T) {
 	}
 }
 
-// With off, nginx passes a request to no other server, whatever the number of tries is.
-func TestNginxRetriesThatAreOffStayOff(t *testing.T) {
+// With off, nginx passes a request to no other server, whatever the number of tries is. Directives for gRPC do not
+// apply to proxy_pass, nor the other way round.
+func TestNginxRetriesAreOffWhereNginxHasThemOff(t *testing.T) {
+	swapModules := strings.NewReplacer("proxy_", "grpc_", "grpc_", "proxy_", "http:", "grpc:")
 	for _, c := range []struct {
 		server, location string
-		attempts         int
+		attempts         int // 0: the default
 	}{
 		{"", "proxy_next_upstream off;", 1},
 		{"", "proxy_next_upstream off; proxy_next_upstream_tries 3;", 1},
@@ -36,12 +38,16 @@ func TestNginxRetriesThatAreOffStayOff(t *testing.T) {
 		{"proxy_next_upstream off;", "proxy_next_upstream_tries 3;", 1},
 		{"proxy_next_upstream off;", "proxy_next_upstream error; proxy_next_upstream_tries 3;", 3},
 		{"proxy_next_upstream_tries 3;", "", 3},
+		{"grpc_next_upstream off;", "proxy_next_upstream error timeout; proxy_next_upstream_tries 3;", 3},
+		{"grpc_next_upstream off; proxy_next_upstream_tries 3;", "", 3},
+		{"grpc_next_upstream off;", "", 0},
+		{"", "grpc_next_upstream off; grpc_next_upstream_tries 1;", 0},
 	} {
 		text := "server { " + c.server + " location / { proxy_pass http://a; " + c.location + " } }"
-		for _, text := range []string{text, strings.NewReplacer("proxy_", "grpc_", "http:", "grpc:").Replace(text)} {
+		for otherModule, text := range map[string]string{"grpc_": text, "proxy_": swapModules.Replace(text)} {
 			d, err := imported(t, text)
-			if err != nil {
-				t.Fatal(err)
+			if said := remarksOf(t, d, err); strings.Contains(said, otherModule) {
+				t.Errorf("%s: got a remark about a directive that has no effect:\n%s", text, said)
 			}
 			if got := d.Services[0].Value.Retry.Attempts; got != c.attempts {
 				t.Errorf("%s: got %d attempts, want %d", text, got, c.attempts)

@@ -130,7 +130,7 @@ func (m *migration) service(r *request, pass *crossplane.Directive, address stri
 	s.Upstreams = m.upstreamsOf(scheme, host, c.Base, &s, e)
 	m.host(r, scheme, host, &s, e)
 	m.timeouts(r.scope, &s)
-	m.retries(r.scope, &s, e)
+	m.retries(r.scope, pass, &s, e)
 	if scheme == "https" {
 		m.upstreamTLS(r.scope, &s)
 	}
@@ -242,28 +242,31 @@ var retryConditions = map[string][]string{
 	"off":            {},
 }
 
-// retries carries over when a request goes to the next upstream, and how often. As in nginx, off overrides the
-// number of tries.
-func (m *migration) retries(s *scope, service *conf.Service, e *draft.Route) {
-	if n, err := strconv.Atoi(m.upstreamSetting(s, "next_upstream_tries")); err == nil && n > 0 {
+// retries carries over when a request goes to the next upstream, and how often. As in nginx, only the directives of
+// the module that passes the request apply, and off overrides the number of tries.
+func (m *migration) retries(s *scope, pass *crossplane.Directive, service *conf.Service, e *draft.Route) {
+	name, other := "proxy_next_upstream", "grpc_next_upstream"
+	if pass.Directive == "grpc_pass" {
+		name, other = other, name
+	}
+	m.use(s.one(other), s.one(other+"_tries")) // they have no effect here, so they need no remark
+	if n, err := strconv.Atoi(s.value(m, name+"_tries")); err == nil && n > 0 {
 		service.Retry.Attempts = min(n, 10)
 	}
-	for _, name := range []string{"proxy_next_upstream", "grpc_next_upstream"} {
-		d := s.one(name)
-		if d == nil {
-			continue
+	d := s.one(name)
+	if d == nil {
+		return
+	}
+	m.use(d)
+	for _, word := range d.Args {
+		on, known := retryConditions[word]
+		if !known {
+			m.lose(e, d, "sluice does not retry for "+word)
 		}
-		for _, word := range d.Args {
-			on, known := retryConditions[word]
-			if !known {
-				m.lose(e, d, "sluice does not retry for "+word)
-			}
-			service.Retry.On = append(service.Retry.On, on...)
-		}
-		if slices.Contains(d.Args, "off") {
-			service.Retry = conf.Retry{Attempts: 1}
-		}
-		m.use(d)
+		service.Retry.On = append(service.Retry.On, on...)
+	}
+	if slices.Contains(d.Args, "off") {
+		service.Retry = conf.Retry{Attempts: 1}
 	}
 }
 
