@@ -3,6 +3,7 @@ package draft_test
 import (
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestNginxBackupIsTheServerThatSaysSo(t *testing.T) {
@@ -52,6 +53,35 @@ func TestNginxRetriesAreOffWhereNginxHasThemOff(t *testing.T) {
 			if got := d.Services[0].Value.Retry.Attempts; got != c.attempts {
 				t.Errorf("%s: got %d attempts, want %d", text, got, c.attempts)
 			}
+		}
+	}
+}
+
+func TestNginxTimeoutsAndTLSAreThoseOfThePassingModule(t *testing.T) {
+	const http = "proxy_read_timeout 5s; proxy_ssl_verify off;"
+	const grpc = "grpc_read_timeout 1h; grpc_ssl_verify on;"
+	for _, c := range []struct {
+		server, location string
+		timeout          time.Duration // 0: the default
+		verifies         bool
+	}{
+		{http, grpc + " grpc_pass grpcs://a;", time.Hour, true},
+		{grpc, http + " grpc_pass grpcs://a;", time.Hour, true},
+		{http, grpc + " proxy_pass https://a;", 5 * time.Second, false},
+		{http, "grpc_pass grpcs://a;", 0, false},
+		{grpc, "proxy_pass https://a;", 0, false},
+	} {
+		text := "server { " + c.server + " location / { " + c.location + " } }"
+		d, err := imported(t, text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		service := d.Services[0].Value
+		if got := time.Duration(service.Timeout.Request); got != c.timeout {
+			t.Errorf("%s: got the timeout %v, want %v", text, got, c.timeout)
+		}
+		if got := service.TLS == nil || !service.TLS.InsecureSkipVerify; got != c.verifies {
+			t.Errorf("%s: verifies the certificate: got %v, want %v", text, got, c.verifies)
 		}
 	}
 }

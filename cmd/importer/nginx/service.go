@@ -129,10 +129,10 @@ func (m *migration) service(r *request, pass *crossplane.Directive, address stri
 	m.parameters(r, pass, e)
 	s.Upstreams = m.upstreamsOf(scheme, host, c.Base, &s, e)
 	m.host(r, scheme, host, &s, e)
-	m.timeouts(r.scope, &s)
+	m.timeouts(r.scope, pass, &s)
 	m.retries(r.scope, pass, &s, e)
 	if scheme == "https" {
-		m.upstreamTLS(r.scope, &s)
+		m.upstreamTLS(r.scope, pass, &s)
 	}
 	m.health(r.scope, &s)
 	m.addresses(r.scope, e)
@@ -213,21 +213,40 @@ func (m *migration) host(r *request, scheme, host string, service *conf.Service,
 	}
 }
 
-// upstreamSetting returns the value of proxy_NAME or grpc_NAME.
-func (m *migration) upstreamSetting(s *scope, name string) string {
-	return cmp.Or(s.value(m, "proxy_"+name), s.value(m, "grpc_"+name))
+// upstreamDirective returns proxy_NAME or grpc_NAME, whichever applies to pass, or nil. As in nginx, that of the other
+// module has no effect, so it gets no remark either.
+func (m *migration) upstreamDirective(s *scope, pass *crossplane.Directive, name string) *crossplane.Directive {
+	proxy, grpc := s.one("proxy_"+name), s.one("grpc_"+name)
+	m.use(proxy, grpc)
+	switch {
+	case pass.Directive == "grpc_pass":
+		return grpc
+	case strings.HasPrefix(pass.Args[0], "grpc"):
+		// Only an Ingress has proxy_pass grpc://. Its annotations become proxy_NAME, and its snippets have grpc_NAME.
+		return cmp.Or(grpc, proxy)
+	}
+	return proxy
+}
+
+// upstreamSetting returns the first argument of the upstreamDirective, or "".
+func (m *migration) upstreamSetting(s *scope, pass *crossplane.Directive, name string) string {
+	d := m.upstreamDirective(s, pass, name)
+	if d == nil || len(d.Args) == 0 {
+		return ""
+	}
+	return d.Args[0]
 }
 
 // defaultTimeout is how long nginx waits for a service.
 const defaultTimeout = conf.Duration(time.Minute)
 
-func (m *migration) timeouts(s *scope, service *conf.Service) {
+func (m *migration) timeouts(s *scope, pass *crossplane.Directive, service *conf.Service) {
 	t := &service.Timeout
-	t.Request = cmp.Or(draft.Duration(m.upstreamSetting(s, "read_timeout")), defaultTimeout)
+	t.Request = cmp.Or(draft.Duration(m.upstreamSetting(s, pass, "read_timeout")), defaultTimeout)
 	if t.Request != defaultTimeout {
 		t.Idle = t.Request
 	}
-	t.Connect = min(draft.Duration(m.upstreamSetting(s, "connect_timeout")), t.Request)
+	t.Connect = min(draft.Duration(m.upstreamSetting(s, pass, "connect_timeout")), t.Request)
 }
 
 // retryConditions has the conditions of retry.on for each argument of proxy_next_upstream.
@@ -242,22 +261,16 @@ var retryConditions = map[string][]string{
 	"off":            {},
 }
 
-// retries carries over when a request goes to the next upstream, and how often. As in nginx, only the directives of
-// the module that passes the request apply, and off overrides the number of tries.
+// retries carries over when a request goes to the next upstream, and how often. As in nginx, off overrides the
+// number of tries.
 func (m *migration) retries(s *scope, pass *crossplane.Directive, service *conf.Service, e *draft.Route) {
-	name, other := "proxy_next_upstream", "grpc_next_upstream"
-	if pass.Directive == "grpc_pass" {
-		name, other = other, name
-	}
-	m.use(s.one(other), s.one(other+"_tries")) // they have no effect here, so they need no remark
-	if n, err := strconv.Atoi(s.value(m, name+"_tries")); err == nil && n > 0 {
+	if n, err := strconv.Atoi(m.upstreamSetting(s, pass, "next_upstream_tries")); err == nil && n > 0 {
 		service.Retry.Attempts = min(n, 10)
 	}
-	d := s.one(name)
+	d := m.upstreamDirective(s, pass, "next_upstream")
 	if d == nil {
 		return
 	}
-	m.use(d)
 	for _, word := range d.Args {
 		on, known := retryConditions[word]
 		if !known {
@@ -272,13 +285,13 @@ func (m *migration) retries(s *scope, pass *crossplane.Directive, service *conf.
 
 // upstreamTLS carries over how certificates of services are checked, and which one they get. Without a word, nginx
 // checks nothing.
-func (m *migration) upstreamTLS(s *scope, service *conf.Service) {
-	value := func(name string) string { return m.upstreamSetting(s, "ssl_"+name) }
+func (m *migration) upstreamTLS(s *scope, pass *crossplane.Directive, service *conf.Service) {
+	value := func(name string) string { return m.upstreamSetting(s, pass, "ssl_"+name) }
 	t := conf.UpstreamTLS{Cert: m.file(value("certificate")), Key: m.file(value("certificate_key"))}
 	if name := value("name"); !strings.Contains(name, "$") {
 		t.ServerName = name
 	} else {
-		m.lose(m.draft, cmp.Or(s.one("proxy_ssl_name"), s.one("grpc_ssl_name")), "tls.server_name has no variables")
+		m.lose(m.draft, m.upstreamDirective(s, pass, "ssl_name"), "tls.server_name has no variables")
 	}
 	ca := m.file(value("trusted_certificate"))
 	if value("verify") == "on" {
