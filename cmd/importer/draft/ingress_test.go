@@ -227,13 +227,15 @@ func BenchmarkIngresses(b *testing.B) {
 	}
 }
 
-func TestAGRPCIngressTakesRetriesFromSnippetsAndAnnotations(t *testing.T) {
+func TestAGRPCIngressTakesItsSettingsFromSnippetsAndAnnotations(t *testing.T) {
 	for annotations, want := range map[string]string{
 		`N/configuration-snippet: "grpc_next_upstream off;"`:                                       "attempts: 1",
 		`N/configuration-snippet: "grpc_next_upstream_tries 5;"`:                                   "attempts: 5",
 		`N/proxy-next-upstream-tries: "4"`:                                                         "attempts: 4",
 		`N/proxy-next-upstream-tries: "4", N/proxy-next-upstream: "off"`:                           "attempts: 1",
 		`N/proxy-next-upstream-tries: "4", N/configuration-snippet: "grpc_next_upstream_tries 5;"`: "attempts: 5",
+		`N/server-snippet: "grpc_read_timeout 2m;"`:                                                "request: 2m",
+		`N/proxy-read-timeout: "3600", N/server-snippet: "grpc_read_timeout 2m;"`:                  "request: 1h",
 	} {
 		for _, protocol := range []string{"GRPC", "GRPCS"} {
 			text, _ := importIngress(t, anIngress("a", "/", "N/backend-protocol: "+protocol+", "+annotations))

@@ -218,14 +218,18 @@ func (m *migration) host(r *request, scheme, host string, service *conf.Service,
 func (m *migration) upstreamDirective(s *scope, pass *crossplane.Directive, name string) *crossplane.Directive {
 	proxy, grpc := s.one("proxy_"+name), s.one("grpc_"+name)
 	m.use(proxy, grpc)
-	switch {
-	case pass.Directive == "grpc_pass":
+	if pass.Directive == "grpc_pass" {
 		return grpc
-	case strings.HasPrefix(pass.Args[0], "grpc"):
-		// Only an Ingress has proxy_pass grpc://. Its annotations become proxy_NAME, and its snippets have grpc_NAME.
-		return cmp.Or(grpc, proxy)
 	}
-	return proxy
+	if !strings.HasPrefix(pass.Args[0], "grpc") {
+		return proxy
+	}
+	// Only an Ingress has proxy_pass grpc://. Its annotations become proxy_NAME, and its snippets have grpc_NAME. Since
+	// 1.11, ingress-nginx writes the annotations' timeouts for gRPC too, and they override those of a server snippet.
+	if strings.HasSuffix(name, "_timeout") {
+		return cmp.Or(proxy, grpc)
+	}
+	return cmp.Or(grpc, proxy)
 }
 
 // upstreamSetting returns the first argument of the upstreamDirective, or "".
