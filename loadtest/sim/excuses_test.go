@@ -25,7 +25,7 @@ var (
 		"In `strict`, a node rejects requests once its lease is empty."))
 	majorityGone = excuse.NewTally("tests of splits", excuse.Excuse{
 		Name: "new nodes replace a majority after ten minutes", Page: "guides/cluster.md", Sentences: []string{
-			"With `strict`, they restore the majority ten minutes after the last crash.",
+			"With `strict`, they restore the majority only when ten minutes have passed since the last crash.",
 		}})
 	remainingIsOff = excuse.NewTally("tests of a day", excuse.Rules("Remaining is approximate",
 		"They may lag by a second, or three during a change, and count up to 1 % of the quota "+
