@@ -56,6 +56,9 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, path string, f field) bool
 		whole := item == n && t != oneOrMoreType
 		isVariable := item.Kind == yaml.ScalarNode && isExpression(item.Value)
 		mayHaveCommas := !whole && freeText(element)
+		if isVariable {
+			d.variableLists[path] = true
+		}
 		if !isVariable || mayHaveCommas {
 			add(item)
 			continue

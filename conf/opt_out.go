@@ -1,13 +1,9 @@
 package conf
 
-import (
-	"iter"
-
-	"go.yaml.in/yaml/v3"
-)
+import "go.yaml.in/yaml/v3"
 
 // An opt-out, such as require: [] or limit: none, says that a route does without a setting on purpose. It means the
-// same as no value, so a [Route] does not show it, and only warnings and printed configurations depend on it.
+// same as no value, so a [Route] does not show it, and only checks and printed configurations depend on it.
 
 // noValue is the opt-out of sections whose empty mapping is an error, or turns them on.
 const noValue = "none"
@@ -33,14 +29,42 @@ func (e encoder) optOut(path string, f field) []*yaml.Node {
 	return f.optOutMember()
 }
 
-// MissingOptOuts yields the position of each route that leaves out settings of its wider routes, with the keys and the
-// values that would say that this is meant.
-func (d *Document) MissingOptOuts() iter.Seq2[Position, []*yaml.Node] {
-	return func(yield func(Position, []*yaml.Node) bool) {
-		for i, keys := range d.undecided {
-			if !yield(d.Pos(indexPath("routes", i)), keys.optOuts()) {
-				return
-			}
+// MissingOptOuts are the keys and values by which a route would say that it does without the settings of other routes.
+type MissingOptOuts struct {
+	Position Position     // of the route
+	All      []*yaml.Node // for the errors and the warnings
+	Needed   []*yaml.Node // for the errors alone
+}
+
+// Draft is a generated file, to whose routes its generator will add opt-outs.
+type Draft struct {
+	Document *Document // nil if Problems has an error. It must never serve.
+	Problems Problems  // without Openings
+	Openings Problems  // the errors about routes that admit callers whom other routes reject
+	OptOuts  []MissingOptOuts
+}
+
+// LoadDraft is [LoadText] for a generated file.
+func LoadDraft(path string, content []byte, env func(string) (string, bool)) Draft {
+	d, problems := parse(newSources(path), content, env, fileFinder(path))
+	var draft Draft
+	for _, p := range problems {
+		if p.opens {
+			draft.Openings = append(draft.Openings, p)
+		} else {
+			draft.Problems = append(draft.Problems, p)
 		}
 	}
+	draft.Document, _ = whole(d, draft.Problems)
+	if draft.Document == nil {
+		return draft
+	}
+	for i := range d.Routes {
+		needed := d.needed[i] &^ d.keysOfRoute(i).written
+		if all := d.undecided[i] | needed; all != 0 {
+			missing := MissingOptOuts{d.Pos(indexPath("routes", i)), all.optOuts(), needed.optOuts()}
+			draft.OptOuts = append(draft.OptOuts, missing)
+		}
+	}
+	return draft
 }

@@ -74,6 +74,8 @@ type Problem struct {
 	Advisory bool     `json:"-"`              // a warning that does not fail the check for production
 	Absent   bool     `json:"-"`              // a variable, or a file with a secret, is not there or not readable
 	Omitted  int      `json:"-"`              // it stands for so many problems that are not listed
+
+	opens bool // an error that an opt-out on a route would end: see [LoadDraft]
 }
 
 // Error returns "file:line:column: path: what is wrong; what would be right".

@@ -10,8 +10,10 @@ import (
 )
 
 func TestProblemsAsErrorsAndJSON(t *testing.T) {
-	p := Problem{Position{"a.yaml", 41, 15}, "services.orders.balance", SeverityError, `unknown value "x"`, "write hash", false, false, false, 0}
-	w := Problem{Position{"a.yaml", 0, 0}, "", SeverityWarning, "something", "", false, false, false, 0}
+	p := Problem{
+		Position: Position{"a.yaml", 41, 15}, Path: "services.orders.balance", Message: `unknown value "x"`, Hint: "write hash",
+	}
+	w := Problem{Position: Position{File: "a.yaml"}, Severity: SeverityWarning, Message: "something"}
 	if got, want := p.Error(), `a.yaml:41:15: services.orders.balance: unknown value "x"; write hash`; got != want {
 		t.Errorf("Error() = %s\nwant      %s", got, want)
 	}

@@ -22,10 +22,12 @@ type report struct {
 type problemKind struct {
 	severity Severity
 	advisory bool
+	opens    bool
 }
 
 var (
 	errorKind   = problemKind{severity: SeverityError}
+	openingKind = problemKind{severity: SeverityError, opens: true}
 	warningKind = problemKind{severity: SeverityWarning}
 	adviceKind  = problemKind{severity: SeverityWarning, advisory: true}
 )
@@ -60,7 +62,7 @@ func (r *report) warnAt(pos Position, path, message, hint string) {
 }
 
 func (r *report) add(p Problem) {
-	kind := problemKind{p.Severity, p.Advisory}
+	kind := problemKind{p.Severity, p.Advisory, p.opens}
 	r.count[kind]++
 	if r.count[kind] <= maxProblems {
 		r.problems = append(r.problems, p)
@@ -69,13 +71,13 @@ func (r *report) add(p Problem) {
 
 func (r *report) finish() Problems {
 	r.problems.Sort()
-	for _, kind := range []problemKind{errorKind, warningKind, adviceKind} {
+	for _, kind := range []problemKind{errorKind, openingKind, warningKind, adviceKind} {
 		if n := r.count[kind]; n > maxProblems {
 			r.problems = append(r.problems, Problem{
 				Position: r.problems[len(r.problems)-1].Position, Severity: kind.severity, Advisory: kind.advisory,
 				Message: counted(n-maxProblems, "further problem") + " not shown",
 				Hint:    "correct the first ones and check again",
-				Omitted: n - maxProblems,
+				Omitted: n - maxProblems, opens: kind.opens,
 			})
 		}
 	}

@@ -7,11 +7,11 @@ import (
 )
 
 func TestMuchAdviceNeitherBecomesAWarningNorHidesOne(t *testing.T) {
-	routes := "/*, host: h.test"
+	routes := "/*, max_body: 1MiB"
 	for i := range 2 * maxProblems {
-		routes += fmt.Sprintf(" | /p%d, require: [use]", i)
+		routes += fmt.Sprintf(" | /p%d", i)
 	}
-	for last, want := range map[string]int{"/z, authorizer: opa": 0, "/z, authorizer: opa, tenants: [acme] | /*": 1} {
+	for last, want := range map[string]int{"/z, authorizer: opa": 0, "/z, authorizer: opa, tenants: [acme]": 1} {
 		_, problems := Parse("sluice.yaml", []byte(fileWithRoutes(routes+" | "+last)), nil)
 		if len(problems) != maxProblems+1+want {
 			t.Errorf("%s: got %d problems, want %d", last, len(problems), maxProblems+1+want)

@@ -1,7 +1,6 @@
 package conf
 
 import (
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -96,35 +95,6 @@ func (r *routeIndex) inPlaceOf(rt *Route, path string, wanted func(*Route) bool)
 		case len(other.Headers)+len(other.Tenants)+len(other.Tiers) == 0 && within(rt.Hosts, other.Hosts) &&
 			within(rt.Methods, other.Methods):
 			covering = place
-		}
-	}
-	return -1
-}
-
-// coveringByHost returns a route for a more precise host that takes the requests of rt and protects them less, or -1.
-// A route to another service exposes nothing of rt's service.
-func (r *routeIndex) coveringByHost(rt *Route) int {
-	if len(rt.Hosts) > 0 && !strings.HasPrefix(rt.Hosts.First(), "*") {
-		return -1
-	}
-	taken := map[string]bool{} // hosts for which a more specific route takes all of these requests
-	for _, i := range r.matching(samplePath(rt.Path)) {
-		other := &r.routes[i]
-		comesFirst := slices.ContainsFunc(other.Hosts, func(host string) bool {
-			return !taken[host] && HostPrecision(host) > HostPrecision(rt.Hosts.First()) && shareHost(rt.Hosts, Hosts{host})
-		})
-		if !comesFirst || !shareMethod(rt.Methods, other.Methods) {
-			continue
-		}
-		sameService := rt.Service == "" || slices.Contains(other.Services(), rt.Service)
-		if sameService && protectsMore(rt, other) {
-			return i
-		}
-		fitsHeaders := len(other.Headers) == 0 || maps.Equal(rt.Headers, other.Headers)
-		if fitsHeaders && other.hasAudienceOf(rt) && within(rt.Methods, other.Methods) {
-			for _, host := range other.Hosts {
-				taken[host] = true
-			}
 		}
 	}
 	return -1

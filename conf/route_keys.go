@@ -23,10 +23,19 @@ type keySet uint32
 var (
 	// anyServiceKeys are compared for all routes. The others describe a service, and say nothing about another one.
 	anyServiceKeys = keysNamed("require", "ip", "allow", "authorizer", "https_only")
+	// handlerKeys are also compared for services with the same upstreams.
+	handlerKeys = keysNamed("service_for", "mcp")
+	// bindingKeys make a file invalid if a route leaves them out. The others cause a warning.
+	bindingKeys = anyServiceKeys | handlerKeys
+	// entranceKeys are the access rules for which a route is asked that leads to the handlers of another one.
+	entranceKeys = keysNamed("require", "ip", "allow", "authorizer")
 	// callerKeys can reject a caller for having no credential.
 	callerKeys = keysNamed("require", "allow", "authorizer", "tenants", "tiers")
 	// audienceKeys only select a route. They protect where no other route takes the remaining callers to the service.
 	audienceKeys = keysNamed("tenants", "tiers")
+	requireKey   = keysNamed("require")
+	ipKey        = keysNamed("ip")
+	mcpKey       = keysNamed("mcp")
 	limitKey     = keysNamed("limit")
 	requestKey   = keysNamed("request")
 )
@@ -82,9 +91,11 @@ func (k keySet) optOuts() (members []*yaml.Node) {
 type routeKeys struct {
 	route       *Route
 	shape       string // of its path
+	handlers    string // equal for routes whose services have the same upstreams; "": it has no service
 	written     keySet // with any value
 	set         keySet // with a value whose effect can be lost
 	needsCaller keySet // of those that are set
+	binding     keySet // of those that are set; a narrower route that leaves one out is an error
 }
 
 func (d *Document) keysOfRoute(i int) routeKeys {
@@ -98,7 +109,8 @@ func (d *Document) keysOfRoute(i int) routeKeys {
 			continue
 		}
 		k.written |= 1 << bit
-		if !k.route.sets(f) || d.effectOf(k.route, f) == loosens {
+		isSet := k.route.sets(f) || (f.key == "ip" && d.listsMayChange(i)) // a feed may be empty for a while
+		if !isSet || d.effectOf(k.route, f) == loosens {
 			continue
 		}
 		k.set |= 1 << bit
@@ -106,7 +118,28 @@ func (d *Document) keysOfRoute(i int) routeKeys {
 			k.needsCaller |= 1 << bit
 		}
 	}
+	k.binding = k.set & bindingKeys
+	if k.route.MCP != nil && !k.route.MCP.restricts() {
+		k.binding &^= mcpKey
+	}
 	return k
+}
+
+// rejectsCallers reports whether the route keeps some callers from a service.
+func (k *routeKeys) rejectsCallers() bool {
+	return k.route.Service != "" && (k.route.Auth == "required" || k.binding&(entranceKeys|mcpKey) != 0)
+}
+
+// restricts reports whether m keeps some callers from a tool, a prompt or a resource.
+func (m *MCP) restricts() bool {
+	for _, rules := range m.ruleTables() {
+		for _, rule := range rules {
+			if rule.Restricts() {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // lacks returns the settings of a wider route about which k has not decided.
@@ -132,10 +165,13 @@ func (k *routeKeys) lacks(wider *routeKeys) keySet {
 	if rt.Strip != "" && other.Request.onlyPath() {
 		keys &^= requestKey // strip is another way to say which path the service gets
 	}
-	if rt.Service != other.Service && k.shape != wider.shape {
-		keys &= anyServiceKeys
+	switch {
+	case rt.Service == other.Service || k.shape == wider.shape:
+		return keys
+	case k.handlers == wider.handlers:
+		return keys & (anyServiceKeys | handlerKeys)
 	}
-	return keys
+	return keys & anyServiceKeys
 }
 
 // isBudget reports whether l, which may be nil, counts something else than requests.

@@ -196,9 +196,7 @@ func (m *moveSearch) search(file *precedence, requests *requestSet, detours int)
 
 // serving returns the entry that serves the requests, apart from those that narrower entries take, or nil.
 func (p *precedence) serving(requests *requestSet) *routeEntry {
-	s := pathSearch{path: requests.path, variants: math.MaxInt}
-	p.walkHosts(&s, requests.host)
-	return firstFor(requests, s.found)
+	return firstFor(requests, p.covering(requests))
 }
 
 // firstFor returns the first of the entries that admits all of the requests, or nil.

@@ -15,7 +15,7 @@ func TestASuggestedRouteHasTheAccessRulesAndNamesTheRest(t *testing.T) {
 	} {
 		d := parseText(t, `
 services: {a: {upstreams: [http://a]}}
-routes: [{path: /api/users/*, service: a}, {path: /*, service: a, `+settings+"}]")
+routes: [{path: /api/users/*, service: a, require: [], allow: "", ip: {}}, {path: /*, service: a, `+settings+"}]")
 		got := d.ClosedByRoot(RootPair{Strict: 0, Lax: 1, Root: "/api", Stripper: -1, Path: "/users/*"}).Hint
 		if !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", settings, got, want)

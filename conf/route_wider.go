@@ -27,6 +27,7 @@ const (
 type precedence struct {
 	routes  []Route
 	entries [][]*routeEntry // by route
+	ranked  []*routeEntry   // all entries, in the order of their ranks
 	byHost  pathTrees
 	breadth int // bounds the variants and the detours of a [pathSearch]
 }
@@ -38,12 +39,12 @@ func newPrecedence(routes []Route) *precedence {
 			p.entries[i] = entriesOf(&routes[i], i)
 		}
 	}
-	all := slices.Concat(p.entries...)
-	slices.SortFunc(all, func(a, b *routeEntry) int { return a.rank.Compare(b.rank) })
-	for _, e := range all {
+	p.ranked = slices.Concat(p.entries...)
+	slices.SortFunc(p.ranked, func(a, b *routeEntry) int { return a.rank.Compare(b.rank) })
+	for _, e := range p.ranked {
 		p.byHost.add(e.host, e.path, e)
 	}
-	p.breadth = max(minBreadth, maxComparisons/max(len(all), 1))
+	p.breadth = max(minBreadth, maxComparisons/max(len(p.ranked), 1))
 	return p
 }
 

@@ -36,10 +36,9 @@ func validate(d *Document, dec *decoder) {
 	v.misreadRoutes()
 	v.mcp()
 	v.addressLists()
-	v.fallThrough()
-	v.lostProtection()
 	v.uploadsInQueues()
 	v.unreachable()
+	v.lostProtection()
 	v.unservedNames()
 	v.emptiedRules()
 	v.tests()
@@ -52,7 +51,7 @@ type validator struct {
 	ofPolicy bool         // the only route is that of a RoutePolicy
 	patterns regex.Budget // for all regular expressions
 
-	takenByHost map[int]int // by the index of a route, the route for a host of which it has been warned
+	namedRoutes map[string]bool // the names and paths by which other settings select routes
 }
 
 // errorf reports an error, unless path has one already. So a check need not ask [validator.broken] about its own path.
@@ -174,6 +173,7 @@ func (v *validator) reference(path, name, noun string, names []string) {
 
 // routeReference checks that name is the name or the path of a route.
 func (v *validator) routeReference(path, name string) {
+	v.noteNamedRoute(name)
 	var paths []string
 	for _, rt := range v.doc.Routes {
 		if rt.Name == name {
@@ -182,6 +182,13 @@ func (v *validator) routeReference(path, name string) {
 		paths = append(paths, rt.Path)
 	}
 	v.reference(path, name, "route", slices.Compact(paths))
+}
+
+func (v *validator) noteNamedRoute(name string) {
+	if v.namedRoutes == nil {
+		v.namedRoutes = map[string]bool{}
+	}
+	v.namedRoutes[name] = true
 }
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

@@ -1,7 +1,6 @@
 package conf
 
 import (
-	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
@@ -9,69 +8,14 @@ import (
 
 // This file finds routes that admit callers whom their authors meant to keep out.
 
-var allNetworks = []Prefix{{netip.MustParsePrefix("0.0.0.0/0")}, {netip.MustParsePrefix("::/0")}}
-
-// addressLists makes the allow list of a route without a deny list refuse all other addresses, and warns about lists
-// that do nothing. A deny list that is given counts even if it is empty, as a file of networks may be for a while.
-//
-// It runs after [validator.misreadRoutes], because a file that released versions load must not get an error there.
-func (v *validator) addressLists() {
-	for i := range v.doc.Routes {
-		lists := &v.doc.Routes[i].IP
-		at := indexPath("routes", i) + ".ip"
-		if !v.given(at) || v.broken(at) {
-			continue
-		}
-		if v.given(at+".deny") || len(lists.Deny) > 0 {
-			v.exceptions(at, lists)
-		} else if len(lists.Allow) > 0 {
-			lists.Deny = slices.Clone(allNetworks)
-		} else if v.given(at + ".allow") {
-			v.warnf(at+".allow", "list the networks, or remove ip", "the list is empty, so every address is admitted")
-		}
-	}
-}
-
-// exceptions warns about an allow list beside a deny list that is probably meant to refuse the rest. There it only
-// names exceptions.
-func (v *validator) exceptions(at string, lists *IPLists) {
-	const hint = "to admit only the networks of allow, remove deny"
-	if len(lists.Allow) == 0 || lists.deniesAll() {
-		return
-	}
-	overlapsAllowed := func(denied Prefix) bool {
-		return slices.ContainsFunc(lists.Allow, func(p Prefix) bool { return p.Overlaps(denied.Prefix) })
-	}
-	staysDenied := func(denied Prefix) bool { return !coveredBy(lists.Allow, denied.Prefix) }
-	switch {
-	case !slices.ContainsFunc(lists.Deny, overlapsAllowed):
-		v.warnf(at+".allow", hint, "it makes no exception from deny, and addresses in neither list are admitted")
-	case !slices.ContainsFunc(lists.Deny, staysDenied):
-		v.warnf(at+".deny", hint, "allow has all of these networks, so every address is admitted")
-	}
-}
-
-func (l *IPLists) deniesAll() bool { return subset(allNetworks, l.Deny) }
-
-// fallThrough warns about a route for some tenants or tiers whose other callers reach the same service by another
-// route, and about a route whose requests go to a route for a host.
-func (v *validator) fallThrough() {
-	if v.dec.problems.Err() != nil { // the errors matter more, and may be the cause
-		return
-	}
+// fallThrough reports each route for some tenants or tiers whose other callers reach the same service by another route.
+// That is an error if the route has no other purpose.
+func (v *validator) fallThrough(c *comparison) {
 	index := newRouteIndex(v.doc.Routes)
 	deeper := deeperPaths(index)
-	v.takenByHost = map[int]int{}
 	for i := range v.doc.Routes {
 		rt := &v.doc.Routes[i]
-		at := indexPath("routes", i)
-		if open := index.coveringByHost(rt); open >= 0 {
-			v.takenByHost[i] = open
-			v.advisef(at, "repeat this route with that host, or protect the other route alike",
-				"the host decides before the path, so %s serves these requests for its host without this route's protection",
-				v.routeAt(open, at))
-		}
-		if len(rt.Tenants)+len(rt.Tiers) == 0 || rt.Service == "" {
+		if len(rt.Tenants)+len(rt.Tiers) == 0 || rt.Service == "" || v.doc.needed[i] != 0 {
 			continue
 		}
 		open := -1
@@ -84,10 +28,77 @@ func (v *validator) fallThrough() {
 		if open < 0 {
 			continue
 		}
-		v.warnf(v.eitherGiven(at+".tenants", at+".tiers"),
-			`to keep them out, write a rule in its place, such as allow: 'tenant in ["acme"]' or 'tier == "gold"'`,
+		at := indexPath("routes", i)
+		report := v.warnf
+		if v.onlySelects(c, i) {
+			report = v.errorf
+		}
+		report(v.eitherGiven(at+".tenants", at+".tiers"),
+			"to keep them out, write "+v.audienceRule(i)+" in its place; "+
+				"if they are meant to pass, add a copy of this route without it",
 			"this only chooses the route: other callers reach the same service by %s", v.routeAt(open, at))
 	}
+}
+
+// audienceRule returns the allow rule that admits the tenants and tiers of route i.
+func (v *validator) audienceRule(i int) string {
+	rt := &v.doc.Routes[i]
+	at := indexPath("routes", i)
+	var conditions []string
+	add := func(variable string, names []string) {
+		if len(names) > 0 {
+			conditions = append(conditions, variable+` in ["`+strings.Join(names, `", "`)+`"]`)
+		}
+	}
+	add("tenant", rt.Tenants)
+	add("tier", rt.Tiers)
+	rule := strings.Join(conditions, " && ")
+	hasVariable := v.doc.variableLists[at+".tenants"] || v.doc.variableLists[at+".tiers"]
+	if hasVariable || len(rule) > maxOfferedBytes {
+		rule = `tenant in ["acme"]`
+		return "a rule such as `allow: '" + rule + "'`"
+	}
+	if rt.Allow != "" {
+		return "the further condition `" + rule + "` in allow"
+	}
+	return "`allow: '" + rule + "'`"
+}
+
+// onlySelects reports whether the wider routes of route i would serve all its requests in the same way, and none of
+// them is a copy of it for the other callers.
+func (v *validator) onlySelects(c *comparison, i int) bool {
+	rt := &v.doc.Routes[i]
+	wider := c.order.allWider(i)
+	if v.namedRoutes[rt.Name] || v.namedRoutes[rt.Path] || !c.order.coversAll(wider, i) {
+		return false
+	}
+	return !slices.ContainsFunc(wider, func(w int) bool {
+		other := &v.doc.Routes[w]
+		isCopy := len(other.Tenants)+len(other.Tiers) == 0 && c.keys[w].shape == c.keys[i].shape &&
+			len(other.Hosts) == len(rt.Hosts) && within(other.Methods, rt.Methods)
+		return isCopy || v.namedRoutes[other.Name] || v.namedRoutes[other.Path] || v.doc.varies(i, other)
+	})
+}
+
+// selectingKeys say which requests a route takes. A route for some callers must also find their credentials.
+var selectingKeys = []string{"name", "path", "host", "methods", "headers", "tenants", "tiers", "auth", "token_from"}
+
+// varies reports whether route i writes a setting that the other route does not have, or leads to another place.
+func (d *Document) varies(i int, other *Route) bool {
+	rt := &d.Routes[i]
+	return slices.ContainsFunc(routeSettings, func(s routeSetting) bool {
+		at := keyPath(indexPath("routes", i), s.key)
+		isWritten := d.given[at] || d.decided[at]
+		if slices.Contains(selectingKeys, s.key) || (!isWritten && !s.role.Has(Destination)) {
+			return false
+		}
+		if s.key == "allow" && slices.Equal(conditionsOf(rt.Allow), []string{hasTenant}) {
+			return !treatsCustomersAlike(other.Allow) // all callers of rt have a tenant
+		}
+		own := reflect.ValueOf(rt).Elem().Field(s.index)
+		theirs := reflect.ValueOf(other).Elem().Field(s.index)
+		return !reflect.DeepEqual(own.Interface(), theirs.Interface()) && !(s.isUnset(own) && s.isUnset(theirs))
+	})
 }
 
 // maxDeeperPaths bounds the paths that are tried for one route.

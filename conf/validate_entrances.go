@@ -18,27 +18,24 @@ type servicePath struct {
 }
 
 // servicePathOf returns the paths that the route via gives its service for the requests of route i.
-func (x *entrances) servicePathOf(i, via int) servicePath {
-	rt := &x.doc.Routes[via]
+func (c *comparison) servicePathOf(i, via int) servicePath {
+	rt := &c.doc.Routes[via]
 	m, known := rt.PathMapping()
 	if !known || rt.Service == "" {
 		return servicePath{}
 	}
-	_, below := cutLike(x.doc.Routes[i].Path, m.From)
+	_, below := cutLike(c.doc.Routes[i].Path, m.From)
 	text := cmp.Or(m.To+below, "/")
 	return servicePath{via, m, text, SplitPath(text)}
 }
 
-// hiddenPathOf returns the paths that route i keeps from a service by responding with an error, if it does so.
-func (x *entrances) hiddenPathOf(i int) servicePath {
-	if !x.doc.Routes[i].HidesPaths() {
-		return servicePath{}
-	}
-	routes := x.doc.Routes
-	wider := slices.DeleteFunc(x.order.allWider(i), func(route int) bool { return routes[route].Service == "" })
+// hiddenPathOf returns the paths that route i keeps from a service by responding with an error.
+func (c *comparison) hiddenPathOf(i int) servicePath {
+	routes := c.doc.Routes
+	wider := slices.DeleteFunc(c.order.allWider(i), func(route int) bool { return routes[route].Service == "" })
 	for _, route := range slices.Backward(wider) { // the general route of a path comes after its variants
 		if routes[route].Path == routes[wider[0]].Path {
-			return x.servicePathOf(i, route)
+			return c.servicePathOf(i, route)
 		}
 	}
 	return servicePath{}
@@ -52,77 +49,44 @@ func cutLike(path, prefix string) (head, below string) {
 	return head, path[len(head):]
 }
 
-// entrances has the routes by the paths that their services get.
-type entrances struct {
-	doc         *Document
-	order       *precedence
-	keys        []routeKeys
-	paths       []servicePath     // by route
-	upstreams   map[string]string // by service; equal for those with the same handlers
-	byUpstreams pathTrees
-}
-
-func newEntrances(doc *Document, order *precedence, keys []routeKeys) *entrances {
-	x := &entrances{doc: doc, order: order, keys: keys, upstreams: map[string]string{}, byUpstreams: pathTrees{}}
-	for name, s := range doc.Services {
-		x.upstreams[name] = s.UpstreamsKey()
-		if len(s.Upstreams) == 0 || s.Upstreams[0].URL == "" { // a variable is absent
-			x.upstreams[name] = name
-		}
-	}
-	for i := range doc.Routes {
-		x.paths = append(x.paths, x.servicePathOf(i, i))
-		if x.paths[i].text == "" {
-			x.paths[i] = x.hiddenPathOf(i)
-			continue
-		}
-		for _, e := range order.entries[i] {
-			x.byUpstreams.add(x.upstreams[doc.Routes[i].Service], x.paths[i].pattern, e)
-		}
-	}
-	return x
-}
-
-// sideEntrances warns once for each route by which callers reach what another route guards at the same service.
-func (v *validator) sideEntrances(order *precedence, keys []routeKeys) {
-	x := newEntrances(v.doc, order, keys)
-	warned := make([]bool, len(v.doc.Routes))
+// sideEntrances reports each route by which callers reach what another route guards at the same service.
+func (v *validator) sideEntrances(c *comparison) {
+	found := make([]worst, len(v.doc.Routes))
 	for guarded := range v.doc.Routes {
-		for _, side := range x.beside(guarded) {
-			if warned[side.route] {
-				continue
-			}
-			lost := x.lostRules(guarded, side.route)
-			if len(lost) > 0 && x.reaches(side, guarded) {
-				v.warnOfEntrance(x, side.route, guarded, lost)
-				warned[side.route] = true
+		for _, side := range c.beside(guarded) {
+			lost := c.undecidedRules(guarded, side.route)
+			if len(lost) > 0 && c.reaches(side, guarded) {
+				found[side.route].note(finding{guarded, lost, c.neededOptOuts(guarded, side.route, lost)})
 			}
 		}
 	}
-	for side := range v.doc.Routes {
-		if !warned[side] && v.doc.Routes[side].Service != "" {
-			v.narrowerEntrance(x, side)
+	for side, w := range found {
+		if w.found {
+			v.reportEntrance(c, side, w.finding)
+		}
+		if w.needed == 0 && v.doc.Routes[side].Service != "" {
+			v.narrowerEntrance(c, side)
 		}
 	}
 }
 
-// narrowerEntrance warns if a route leads to some of the handlers of a stricter one. It names these paths, so as for
+// narrowerEntrance reports a route that leads to some of the handlers of a stricter one. It names these paths, so as for
 // any narrower route, a written value or a relaxed auth is a decision.
-func (v *validator) narrowerEntrance(x *entrances, side int) {
-	wider := sync.OnceValue(func() []int { return x.order.allWider(side) })
-	for _, guarded := range x.beside(side) {
-		lost := x.keys[side].lacks(&x.keys[guarded.route]) & entranceKeys
-		lost &^= v.doc.undecided[side] // these have a warning
+func (v *validator) narrowerEntrance(c *comparison, side int) {
+	wider := sync.OnceValue(func() []int { return c.order.allWider(side) })
+	for _, guarded := range c.beside(side) {
+		lost := c.keys[side].lacks(&c.keys[guarded.route]) & entranceKeys
+		lost &^= v.doc.undecided[side] // these are reported
 		if lost != 0 {
-			lost &^= x.decidedBeside(guarded.route, side, wider())
+			lost &^= c.decidedBeside(guarded.route, side, wider())
 		}
-		if lost == 0 || !x.reaches(guarded, side) {
+		if lost == 0 || !c.reaches(guarded, side) {
 			continue
 		}
 		v.doc.undecided[side] |= lost
 		at := indexPath("routes", side)
-		v.advisef(at, "give this route the same rules; to do without, add `"+membersText(lost.optOuts()...)+"`",
-			"reaches the same path of the service as %s, without its %s",
+		hint := "give this route the same rules; to do without, add `" + membersText(lost.optOuts()...) + "`"
+		v.openf(side, lost, at, hint, "reaches the same path of the service as %s, without its %s",
 			v.routeAt(guarded.route, at), enumerate(lost.names()))
 		return
 	}
@@ -130,121 +94,73 @@ func (v *validator) narrowerEntrance(x *entrances, side int) {
 
 // decidedBeside returns the keys that are written on a wider route of side which has all its requests, and leads to the
 // same handlers as guarded. side then opens nothing more, and need not repeat an opt-out.
-func (x *entrances) decidedBeside(guarded, side int, wider []int) (keys keySet) {
-	upstreamsOf := func(route int) string { return x.upstreams[x.doc.Routes[route].Service] }
+func (c *comparison) decidedBeside(guarded, side int, wider []int) (keys keySet) {
 	for _, i := range wider {
-		sameHandlers := upstreamsOf(i) == upstreamsOf(guarded) && x.areEqual(i, guarded)
-		if i != guarded && sameHandlers && x.order.coversAll([]int{i}, side) {
-			keys |= x.keys[i].written
+		sameHandlers := c.keys[i].handlers == c.keys[guarded].handlers && c.areEqual(i, guarded)
+		if i != guarded && sameHandlers && c.order.coversAll([]int{i}, side) {
+			keys |= c.keys[i].written
 		}
 	}
 	return keys
 }
 
-// entranceKeys are the access rules for which a narrower entrance is asked.
-var entranceKeys = keysNamed("require", "ip", "allow", "authorizer")
-
 // via returns the route whose service and rewrite the paths of route i have.
-func (x *entrances) via(i int) *Route { return &x.doc.Routes[x.paths[i].via] }
+func (c *comparison) via(i int) *Route { return &c.doc.Routes[c.paths[i].via] }
 
 // beside returns the entries that are wider than route i at its service, or equal, and change paths in another way.
-func (x *entrances) beside(i int) []*routeEntry {
-	own := &x.paths[i]
+func (c *comparison) beside(i int) []*routeEntry {
+	own := &c.paths[i]
 	if own.text == "" {
 		return nil
 	}
-	s := pathSearch{path: own.pattern, variants: x.order.breadth}
-	s.walk(x.byUpstreams[x.upstreams[x.via(i).Service]], 0, false)
+	s := pathSearch{path: own.pattern, variants: c.order.breadth}
+	s.walk(c.byHandlers[c.keys[own.via].handlers], 0, false)
 	return slices.DeleteFunc(s.found, func(e *routeEntry) bool {
-		return x.paths[e.route].mapping == own.mapping || x.repeatsPrefix(e.route, i)
+		return c.paths[e.route].mapping == own.mapping || c.repeatsPrefix(e.route, i)
 	})
 }
 
 // repeatsPrefix reports whether side leads to guarded only by paths such as /api/api/admin. The router also reads that
 // as /api/admin, and applies the stricter route.
-func (x *entrances) repeatsPrefix(side, guarded int) bool {
-	strip, path := x.doc.Routes[side].Strip, x.doc.Routes[guarded].Path
-	return strip != "" && x.paths[guarded].text == path && strings.HasPrefix(path+"/", strip+"/")
+func (c *comparison) repeatsPrefix(side, guarded int) bool {
+	strip, path := c.doc.Routes[side].Strip, c.doc.Routes[guarded].Path
+	return strip != "" && c.paths[guarded].text == path && strings.HasPrefix(path+"/", strip+"/")
 }
 
 // areEqual reports whether two routes lead to the same paths of their service.
-func (x *entrances) areEqual(a, b int) bool {
-	return x.paths[a].pattern.Compare(x.paths[b].pattern) == 0
+func (c *comparison) areEqual(a, b int) bool {
+	return c.paths[a].pattern.Compare(c.paths[b].pattern) == 0
 }
 
-// lostRules returns the keys of the access rules of guarded that side lacks. On an equal route, a written value is a
-// decision. On a wider one it is not, because its author has not thought of these paths.
-func (x *entrances) lostRules(guarded, side int) []string {
-	if x.doc.Routes[guarded].Respond != nil {
+// undecidedRules returns the keys of the access rules of guarded that side lacks. On an equal route, a written value is
+// a decision. On a wider one it is not, because its author has not thought of these paths.
+func (c *comparison) undecidedRules(guarded, side int) []string {
+	isEqual := c.areEqual(guarded, side)
+	if hiding := &c.doc.Routes[guarded]; hiding.Respond != nil {
 		// A route that names the hidden paths, or admits fewer callers, is their intended entrance.
-		if x.areEqual(guarded, side) || x.admitsFewer(side, x.paths[guarded].via) {
+		isIntended := isEqual || c.lostRules(side, c.paths[guarded].via) != nil
+		if isIntended && (!hiding.isDenial() || c.doc.writesAccessRule(side)) {
 			return nil
 		}
-		return []string{"respond"}
 	}
-	var decided keySet
-	if x.areEqual(guarded, side) {
-		decided = x.keys[side].written
-	}
-	var lost []string
-	for _, rule := range accessRules {
-		if decided&rule.decidedBy == 0 && x.isLost(&rule, guarded, side) {
-			lost = append(lost, rule.key)
-		}
-	}
-	return lost
-}
-
-// admitsFewer reports whether route a rejects some callers whom route b admits.
-func (x *entrances) admitsFewer(a, b int) bool {
-	return slices.ContainsFunc(accessRules, func(rule accessRule) bool { return x.isLost(&rule, a, b) })
-}
-
-// isLost reports whether the route with a rule rejects callers by it whom the other route admits.
-func (x *entrances) isLost(rule *accessRule, with, other int) bool {
-	isSet := rule.key == "auth" || x.keys[with].set&rule.decidedBy != 0
-	return isSet && rule.lost(&x.doc.Routes[with], &x.doc.Routes[other]).Has(Access)
-}
-
-// accessRule is a setting that rejects some callers.
-type accessRule struct {
-	routeSetting
-	decidedBy keySet
-}
-
-var accessRules = declaredAccessRules()
-
-func declaredAccessRules() (rules []accessRule) {
-	for _, s := range routeSettings {
-		if s.role.Has(Access) {
-			rules = append(rules, accessRule{s, keysNamed(decidingKey(s.key))})
-		}
-	}
-	return rules
-}
-
-// decidingKey returns the key by which an equal route decides about an access rule. auth: none does not, because every
-// open route has it, whatever it leads to.
-func decidingKey(key string) string {
-	if key == "auth" {
-		return "require"
-	}
-	return key
+	return slices.DeleteFunc(c.lostRules(guarded, side), func(key string) bool {
+		return isEqual && c.keys[side].written&keysNamed(decidingKey(key)) != 0
+	})
 }
 
 // reaches reports whether side serves requests that its service cannot tell from those of the route guarded.
-func (x *entrances) reaches(side *routeEntry, guarded int) bool {
-	if x.doc.Routes[side.route].Request.host() != x.via(guarded).Request.host() {
+func (c *comparison) reaches(side *routeEntry, guarded int) bool {
+	if c.doc.Routes[side.route].Request.host() != c.via(guarded).Request.host() {
 		return false
 	}
-	for _, e := range x.order.entries[guarded] {
+	for _, e := range c.order.entries[guarded] {
 		sameHost := HostCovers(e.host, side.host) || HostCovers(side.host, e.host)
 		if !sameHost || !side.admitsSome(&e.requestSet) {
 			continue
 		}
 		requests := e.intersect(&side.requestSet)
-		requests.path = SplitPath(x.publicPath(side.route, guarded))
-		if requests.path.Compare(e.path) != 0 && x.order.serves(side, &requests, -1) {
+		requests.path = SplitPath(c.publicPath(side.route, guarded))
+		if requests.path.Compare(e.path) != 0 && c.order.serves(side, &requests, -1) {
 			return true
 		}
 	}
@@ -252,36 +168,42 @@ func (x *entrances) reaches(side *routeEntry, guarded int) bool {
 }
 
 // publicPath returns the path by which side leads to the handlers of guarded.
-func (x *entrances) publicPath(side, guarded int) string {
-	if x.areEqual(side, guarded) {
-		return x.doc.Routes[side].Path
+func (c *comparison) publicPath(side, guarded int) string {
+	if c.areEqual(side, guarded) {
+		return c.doc.Routes[side].Path
 	}
-	m := x.paths[side].mapping
-	head, _ := cutLike(x.doc.Routes[side].Path, m.From)
-	_, below := cutLike(x.paths[guarded].text, m.To)
+	m := c.paths[side].mapping
+	head, _ := cutLike(c.doc.Routes[side].Path, m.From)
+	_, below := cutLike(c.paths[guarded].text, m.To)
 	return cmp.Or(head+below, "/")
 }
 
-func (v *validator) warnOfEntrance(x *entrances, side, guarded int, lost []string) {
+func (v *validator) reportEntrance(c *comparison, side int, f finding) {
 	at := indexPath("routes", side)
 	path := "a path of this route"
-	if !v.pathsExpanded(side) && !v.pathsExpanded(guarded) && !v.pathsExpanded(x.paths[guarded].via) {
-		path = x.publicPath(side, guarded)
+	if !v.pathsExpanded(side) && !v.pathsExpanded(f.guarded) && !v.pathsExpanded(c.paths[f.guarded].via) {
+		path = c.publicPath(side, f.guarded)
 	}
-	hint := "add a route for that path with the same rules, or with `respond: {status: 404}`"
-	if x.doc.Routes[guarded].Respond != nil {
-		hint = "add a route for that path, with the same respond to hide it, or with this route's settings to serve it"
+	var keys keySet
+	for _, key := range f.lost {
+		keys |= keysNamed(decidingKey(key))
 	}
-	if x.areEqual(side, guarded) {
-		var keys keySet
-		for _, key := range lost {
-			keys |= keysNamed(decidingKey(key))
-		}
+	var hint string
+	switch {
+	case c.areEqual(side, f.guarded):
 		hint = "give this route the same rules, or a narrower path; to do without, add `" +
 			membersText(keys.optOuts()...) + "`"
+	case c.doc.Routes[f.guarded].Respond != nil:
+		hint = "add a route for that path, with the same respond to hide it, or with this route's settings to serve it"
+	default:
+		hint = "add a route for that path with the same rules, or with `respond: {status: 404}`; " +
+			"if these callers are meant to pass, add a copy of this route with that path"
+		if unwritten := keys &^ c.keys[side].written; unwritten != 0 {
+			hint += " and `" + membersText(unwritten.optOuts()...) + "`"
+		}
 	}
-	v.advisef(at, hint, "%s reaches the same path of the service as %s, without its %s",
-		path, v.routeAt(guarded, at), enumerate(lost))
+	v.openf(side, f.needed, at, hint, "%s reaches the same path of the service as %s, without its %s",
+		path, v.routeAt(f.guarded, at), enumerate(f.lost))
 }
 
 // pathsExpanded reports whether a variable has a part in the paths of route i.

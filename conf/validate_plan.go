@@ -255,6 +255,7 @@ func (v *validator) monthOfInvoices(path string, l *Limit) {
 
 // planRoute checks the name of a route in a tier's limit. Routes of Kubernetes are not known yet.
 func (v *validator) planRoute(path, name string) {
+	v.noteNamedRoute(name)
 	if v.doc.Kubernetes != nil {
 		return
 	}

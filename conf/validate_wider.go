@@ -5,22 +5,21 @@ import (
 	"strings"
 )
 
-// lostProtection warns where a route takes a protection away without saying so. Released files have such routes, so
-// all of this is advice.
+// lostProtection reports where a route takes a protection away without saying so.
 func (v *validator) lostProtection() {
 	if !v.routesAreKnown() {
 		return
 	}
-	order := newPrecedence(v.doc.Routes)
-	keys := make([]routeKeys, len(v.doc.Routes))
-	for i := range keys {
-		keys[i] = v.doc.keysOfRoute(i)
-	}
+	c := newComparison(v.doc)
 	v.unusedIssuers()
-	v.narrowerRoutes(order, keys)
-	v.sideEntrances(order, keys)
-	v.needlessLimitOptOuts(order)
-	v.lostBlocking(order)
+	v.hostRoutes(c)
+	v.narrowerRoutes(c)
+	v.liftedDenials(c)
+	v.sideEntrances(c)
+	v.unguardedWrites(c)
+	v.fallThrough(c)
+	v.needlessLimitOptOuts(c.order)
+	v.lostBlocking(c.order)
 }
 
 // lostBlocking warns of a route whose own waf has no mode, where a wider route blocks. Its author then means to add a
@@ -82,52 +81,100 @@ type loss struct {
 	keys  keySet
 }
 
-// narrowerRoutes warns once for each route that does not write a setting of its wider routes.
-func (v *validator) narrowerRoutes(order *precedence, keys []routeKeys) {
-	hints := lossHints{doc: v.doc, dec: v.dec, order: order, texts: map[string]string{}}
-	for i := range keys {
-		losses, lost := v.lossesOf(i, order, keys)
-		if lost == 0 {
+// losses are the settings that a route lacks, each with the first wider route that has it.
+type losses struct {
+	list []loss
+	keys keySet
+}
+
+func (l *losses) add(wider int, keys keySet) {
+	if keys == 0 {
+		return
+	}
+	l.keys |= keys
+	at := slices.IndexFunc(l.list, func(known loss) bool { return known.wider == wider })
+	if at < 0 {
+		l.list = append(l.list, loss{wider, keys})
+		return
+	}
+	l.list[at].keys |= keys
+}
+
+// narrowerRoutes reports each route that does not write a setting of its wider routes.
+func (v *validator) narrowerRoutes(c *comparison) {
+	hints := lossHints{doc: v.doc, dec: v.dec, order: c.order, texts: map[string]string{}}
+	var binding []bindingRoutes
+	for _, name := range bindingKeys.names() {
+		key := keysNamed(name)
+		binding = append(binding, bindingRoutes{key, c.order.among(func(i int) bool { return c.keys[i].binding&key != 0 })})
+	}
+	for i := range c.keys {
+		if c.keys[i].route.respondsItself() {
 			continue
 		}
-		v.doc.undecided[i] = lost &^ keys[i].written
-		at := indexPath("routes", i)
-		hint := ""
-		if v.dec.count[adviceKind] < maxProblems { // further advice is only counted
-			hint = hints.hint(i, losses)
+		var lost losses
+		for _, routes := range binding {
+			c.addBindingLoss(&lost, i, routes)
 		}
-		v.advisef(at, hint, "takes requests %s", v.describeLosses(i, losses))
+		needed := lost.keys
+		c.addOtherLosses(&lost, i)
+		if lost.keys == 0 {
+			continue
+		}
+		v.doc.undecided[i] = lost.keys &^ c.keys[i].written
+		kind := adviceKind
+		if needed != 0 {
+			kind = openingKind
+		}
+		hint := ""
+		if v.dec.count[kind] < maxProblems { // further problems are only counted
+			hint = hints.hint(i, lost.list)
+		}
+		v.openf(i, needed, indexPath("routes", i), hint, "takes requests %s", v.describeLosses(i, lost.list))
 	}
 }
 
-// lossesOf returns what route i lacks, each setting with the first wider route that has it.
-func (v *validator) lossesOf(i int, order *precedence, keys []routeKeys) (losses []loss, lost keySet) {
-	own := &keys[i]
-	if own.route.respondsItself() {
-		return nil, 0
+// bindingRoutes are the routes that have one of [bindingKeys].
+type bindingRoutes struct {
+	key    keySet
+	routes *precedence
+}
+
+// addBindingLoss adds the first of the routes from which route i takes requests without their key.
+func (c *comparison) addBindingLoss(lost *losses, i int, with bindingRoutes) {
+	own := &c.keys[i]
+	if own.written&with.key != 0 {
+		return
 	}
-	var harmless keySet
-	if order.isServedToAnybody(i) {
-		harmless = audienceKeys
-	}
-	isNews := func(wider int) bool {
-		taker, warned := v.takenByHost[wider]
-		if warned && taker == i {
+	drops := func(t *taking) bool {
+		wider := &c.keys[t.other.route]
+		if t.isByHost() && with.key&(entranceKeys|mcpKey) != 0 { // see [validator.hostRoutes]
 			return false
 		}
-		return own.lacks(&keys[wider])&^(lost|harmless) != 0
+		return (t.isNarrower() || own.handlers == wider.handlers) && own.lacks(wider)&with.key != 0
 	}
-	for wider := range order.wider(i, isNews) {
-		lacking := own.lacks(&keys[wider]) &^ (lost | harmless)
-		if lacking&audienceKeys != 0 && !order.widensAudience(i, wider) {
-			lacking &^= audienceKeys
-		}
-		if lacking != 0 {
-			losses = append(losses, loss{wider, lacking})
-			lost |= lacking
-		}
+	for t := range c.order.takings(i, with.routes, drops) {
+		lost.add(t.other.route, with.key)
+		return
 	}
-	return losses, lost
+}
+
+// addOtherLosses adds the settings that route i lacks, and that only cause a warning.
+func (c *comparison) addOtherLosses(lost *losses, i int) {
+	var harmless keySet
+	if c.order.isServedToAnybody(i) {
+		harmless = audienceKeys
+	}
+	lacking := func(wider int) keySet {
+		return c.keys[i].lacks(&c.keys[wider]) &^ (c.keys[wider].binding | lost.keys | harmless)
+	}
+	for wider := range c.order.wider(i, func(wider int) bool { return lacking(wider) != 0 }) {
+		keys := lacking(wider)
+		if keys&audienceKeys != 0 && !c.order.widensAudience(i, wider) {
+			keys &^= audienceKeys
+		}
+		lost.add(wider, keys)
+	}
 }
 
 func (v *validator) describeLosses(i int, losses []loss) string {

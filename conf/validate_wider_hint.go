@@ -23,6 +23,11 @@ type lossHints struct {
 func (h *lossHints) hint(i int, losses []loss) string {
 	var offered, steps, notes []string
 	sources := slices.DeleteFunc(h.order.allWider(i), func(w int) bool { return h.doc.Routes[w].respondsItself() })
+	for _, l := range losses {
+		if !slices.Contains(sources, l.wider) {
+			sources = append(sources, l.wider)
+		}
+	}
 	varying := h.varying(i, sources)
 	if varying != 0 {
 		steps = append(steps, h.repetition(i, sources, varying))

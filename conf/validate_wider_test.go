@@ -10,23 +10,24 @@ import (
 	"sluice/internal/must"
 )
 
-// isLoss reports whether p is advice about a whole route, about its cors or waf, or about unused issuers.
+// isLoss reports whether p is an opening, or advice about a whole route, about its cors or waf, or about unused issuers.
 func isLoss(p Problem) bool {
 	isOfPart := strings.HasSuffix(p.Path, ".cors") || strings.HasSuffix(p.Path, "].waf")
-	return p.Advisory && (parentPath(p.Path) == "routes" || isOfPart || p.Path == "auth.issuers")
+	return p.opens || p.Advisory && (parentPath(p.Path) == "routes" || isOfPart || p.Path == "auth.issuers")
 }
 
-// lossesIn loads a file that has no errors, and returns its advice about lost protection.
+// lossesIn loads a file that has no errors but openings, and returns its problems about lost protection.
 func lossesIn(t *testing.T, text string) (*Document, Problems) {
 	t.Helper()
-	d, problems := Parse("sluice.yaml", []byte(text), testEnv)
+	d, problems := parse(newSources("sluice.yaml"), []byte(text), testEnv, same)
+	d, _ = whole(d, slices.DeleteFunc(slices.Clone(problems), func(p Problem) bool { return p.opens }))
 	if d == nil {
 		t.Fatalf("%v in\n%s", problems.Err(), text)
 	}
 	return d, slices.DeleteFunc(problems, func(p Problem) bool { return !isLoss(p) })
 }
 
-// checkLoss checks that a file gets one such warning with a text in it, or none if the text is empty.
+// checkLoss checks that a file gets one such problem with a text in it, or none if the text is empty.
 func checkLoss(t *testing.T, text, want string) {
 	t.Helper()
 	_, got := lossesIn(t, text)
@@ -166,13 +167,13 @@ func TestWhatANarrowerRouteIsAskedFor(t *testing.T) {
 }
 
 func TestTheValueOfAVariantIsNotOfferedForOtherRequests(t *testing.T) {
-	for _, condition := range []string{"methods: [GET]", "headers: {X-A: a}", "tenants: [acme]", "tiers: [premium]"} {
+	for _, condition := range []string{"methods: [PUT]", "headers: {X-A: a}", "tenants: [acme]", "tiers: [premium]"} {
 		for _, s := range widerSettings {
 			key, _, _ := strings.Cut(s.value, ":")
 			variant := "/*, " + condition + ", " + s.value
 			checkLoss(t, fileWithRoutes(variant+" | /* | /a"), key+"; write this route once for each of line 2 and line 3")
 			checkLoss(t, fileWithRoutes(variant+" | /a"), "; give this route the "+key)
-			checkLoss(t, fileWithRoutes(variant+" | /* | /a/*, "+condition), "; add `"+s.value)
+			checkLoss(t, fileWithRoutes(variant+" | /* | /a/*, timeout: 1s, "+condition), "; add `"+s.value)
 			checkLoss(t, fileWithRoutes(variant+" | /*, "+s.value+" | /a"), "; add `"+s.value)
 			checkLoss(t, fileWithRoutes(variant+" | /* | /a/* | /a/*, "+condition+", "+s.value), "")
 		}

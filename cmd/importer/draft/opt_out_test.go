@@ -1,6 +1,7 @@
 package draft_test
 
 import (
+	"net/netip"
 	"strings"
 	"testing"
 
@@ -20,8 +21,31 @@ func TestARouteOptsOutUnlessItsProtectionWasLost(t *testing.T) {
 
 	text := made(t, d, nil)
 	wants(t, text, "- {path: /open/*, service: app, auth: none, https_only: false, limit: none}")
+	wants(t, text, "- {path: /lost/*, service: app, auth: none, https_only: false}")
 	_, problems := conf.LoadText("sluice.yaml", []byte(text), nil)
-	if len(problems) != 1 || !strings.Contains(problems[0].Error(), "routes[2]: takes requests") {
+	if len(problems) != 1 || !strings.Contains(problems[0].Error(), "routes[2]: takes requests") || problems.Err() != nil {
 		t.Errorf("got %v, want one warning about the last route in\n%s", problems, text)
+	}
+}
+
+func TestARouteThatOpensAnotherInTheSourceStaysInForce(t *testing.T) {
+	office := conf.IPLists{Allow: []conf.Prefix{{Prefix: netip.MustParsePrefix("10.0.0.0/8")}}}
+	guarded := conf.Route{Path: "/admin/*", Methods: []string{"GET"}, Auth: "required", IP: office}
+	for _, open := range []conf.Route{
+		{Path: "/admin/status", Auth: "none"},
+		{Path: "/*", Auth: "none"},
+		{Path: "/*", Hosts: conf.Hosts{"a.test"}, Auth: "none"},
+		{Path: "/v2/*", Strip: "/v2", Auth: "none"},
+	} {
+		d := new(draft.Draft)
+		d.Settings.Auth.APIKeys = new(conf.APIKeys)
+		service := d.Service("app", conf.Service{Upstreams: []conf.Upstream{{URL: "http://127.0.0.1:8000"}}})
+		guarded.Service, open.Service = service, service
+		d.Routes = []*draft.Route{{Value: guarded}, {Value: open}}
+		text := made(t, d, nil)
+		doc, problems := conf.LoadText("sluice.yaml", []byte(text), nil)
+		if doc == nil || len(doc.Routes) != 2 || doc.Routes[0].Service != service || doc.Routes[1].Service != service {
+			t.Errorf("got %v, want both routes in\n%s", problems, text)
+		}
 	}
 }

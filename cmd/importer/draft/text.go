@@ -26,9 +26,9 @@ func (d *Draft) Text(path string, check func(*conf.Document) conf.Problems) ([]b
 	}
 	for {
 		d.keepLocal()
-		text := d.render()
-		doc, problems := conf.LoadText(path, text, os.LookupEnv)
-		if problems.Err() == nil {
+		loaded := conf.LoadDraft(path, d.render(), os.LookupEnv)
+		problems := loaded.Problems
+		if doc := loaded.Document; doc != nil {
 			doc.WAF.Mode = "off" // a draft has no rules of its own, and the others take long to compile
 			problems = check(doc)
 		}
@@ -36,7 +36,9 @@ func (d *Draft) Text(path string, check func(*conf.Document) conf.Problems) ([]b
 			return d.NotHere != "" && strings.Contains(p.Message, d.NotHere)
 		})
 		if problems.Err() == nil {
-			d.optOut(doc)
+			problems = d.optOut(path, loaded)
+		}
+		if problems.Err() == nil {
 			return d.render(), nil
 		}
 		if !d.turnOff(problems) {
@@ -45,19 +47,31 @@ func (d *Draft) Text(path string, check func(*conf.Document) conf.Problems) ([]b
 	}
 }
 
-// optOut makes each route say which settings of its wider routes it does without, as it did in the source. doc is the
-// loaded text of the draft, or nil. A route whose protection was not carried over keeps its warning, because nobody
-// has decided that.
-func (d *Draft) optOut(doc *conf.Document) {
-	if doc == nil {
-		return
+// optOut makes each route say which settings of other routes it does without, as it did in the source. It returns the
+// errors that no opt-out ends.
+func (d *Draft) optOut(path string, loaded conf.Draft) conf.Problems {
+	for d.addOptOuts(loaded.OptOuts) && len(loaded.Openings) > 0 {
+		loaded = conf.LoadDraft(path, d.render(), os.LookupEnv) // one error about a route may hide the next
 	}
-	for position, settings := range doc.MissingOptOuts() {
-		e := at(d.Routes, position.Line)
-		if e != nil && !slices.ContainsFunc(e.Remarks, func(r Remark) bool { return r.Protects }) {
-			e.optOuts = append(e.optOuts, settings...)
+	return loaded.Openings
+}
+
+// addOptOuts reports whether it has added any. A route whose protection was not carried over gets only those without
+// which the file does not load. It keeps its warnings, because nobody has decided about that protection.
+func (d *Draft) addOptOuts(all []conf.MissingOptOuts) (added bool) {
+	for _, missing := range all {
+		e := at(d.Routes, missing.Position.Line)
+		if e == nil {
+			continue
 		}
+		settings := missing.All
+		if slices.ContainsFunc(e.Remarks, func(r Remark) bool { return r.Protects }) {
+			settings = missing.Needed
+		}
+		e.optOuts = append(e.optOuts, settings...)
+		added = added || len(settings) > 0
 	}
+	return added
 }
 
 // turnOff comments out the elements that have errors. It reports whether it has found such an element.

@@ -40,11 +40,15 @@
 // A third test adds one route to a file, and compares the responses before and after. It needs no model.
 //
 //  7. If a caller passes who did not, or a rate limit no longer counts, then the new route has written the key that
-//     was lost, or a warning names it.
+//     was lost, or an error or a warning names it.
 //
 // A fourth test narrows or deletes one route.
 //
 //  8. If a caller passes who did not, then the reload has said so, and has named the key that was lost.
+//
+// A fifth test adds a route that sets no key of access.
+//
+//  9. Either the file is rejected, or no request that got 401 or 403 reaches the service.
 //
 // # More callers
 //

@@ -50,7 +50,7 @@ func generateEdit(seed uint64) edit {
 	}
 	var e edit
 	for _, route := range routes[1:] {
-		e.routes = append(e.routes, d.protected(route, 25))
+		e.routes = append(e.routes, withOptOuts(d.protected(route, 25)))
 	}
 	added := routes[0]
 	e.added = d.protected(added, 10)
@@ -80,6 +80,7 @@ func (d dice) protected(r model.Route, percent int) object {
 	if r.Beta {
 		route["headers"] = object{"X-Beta": "1"}
 	}
+	givePurpose(route, r)
 	for _, key := range slices.Sorted(maps.Keys(protections)) {
 		possible := r.Auth != "none" || !slices.Contains(keysOfCallers, key)
 		if possible && d.chance(percent) {

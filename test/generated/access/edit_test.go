@@ -29,8 +29,8 @@ func TestAnAddedRouteLosesNothingInSilence(t *testing.T) {
 	}
 	t.Logf("%s", encode(counts))
 	for _, what := range []string{
-		"warned: require", "warned: ip", "warned: allow or authorizer", "warned: https_only", "warned: limit",
-		"warned: authorizer", "warned: maintenance", "warned: second path", "warned: tenants or tiers", "written", "pasted",
+		"named: require", "named: ip", "named: allow or authorizer", "named: https_only", "named: limit",
+		"named: authorizer", "named: maintenance", "named: second path", "named: tenants or tiers", "written", "pasted",
 	} {
 		if !long.On() && counts[what] == 0 {
 			t.Errorf("no case has %q, so the generator has become too narrow", what)
@@ -38,11 +38,20 @@ func TestAnAddedRouteLosesNothingInSilence(t *testing.T) {
 	}
 }
 
-// playEdit returns the first loss that was neither written nor warned of.
+// playEdit returns the first loss that was neither written nor named by an error or a warning. If the edit is rejected,
+// the same route with opt-outs shows what it would have done.
 func (g *rig) playEdit(e edit, counts tally) error {
-	g.loadRoutes(e.routes)
+	if _, applied := g.loadRoutes(e.routes); !applied {
+		return nil
+	}
 	before := g.observeAll(e, "")
-	warnings := g.loadRoutes(append(e.routes, e.added))
+	warnings, applied := g.loadRoutes(append(e.routes, e.added))
+	if !applied {
+		_, applied = g.loadRoutes(append(e.routes, withOptOuts(e.added)))
+	}
+	if !applied {
+		return nil
+	}
 	edited := g.observeAll(e, e.prefix)
 	for i, after := range edited {
 		keys := lostKeys(before[i], after)
@@ -59,9 +68,9 @@ func (g *rig) playEdit(e edit, counts tally) error {
 			return fmt.Errorf("%v is lost in silence\nroutes: %s\nadded: %s\nbefore: %+v\nafter: %+v\nwarnings: %v",
 				keys, encode(e.routes), encode(e.added), before[i], after, warnings)
 		case e.prefix != "":
-			counts["warned: second path"]++
+			counts["named: second path"]++
 		default:
-			counts["warned: "+strings.Join(keys, " or ")]++
+			counts["named: "+strings.Join(keys, " or ")]++
 		}
 	}
 	return g.pasteOffer(e, warnings, before, counts)
@@ -98,10 +107,12 @@ func (g *rig) pasteOffer(e edit, warnings []problem, before []observation, count
 	if offer == nil || e.prefix != "" {
 		return nil
 	}
-	counts["pasted"]++
 	pasted := maps.Clone(e.added)
 	maps.Copy(pasted, offer)
-	g.loadRoutes(append(e.routes, pasted))
+	if _, applied := g.loadRoutes(append(e.routes, pasted)); !applied {
+		return nil // the hint has further steps
+	}
+	counts["pasted"]++
 	for i, after := range g.observeAll(e, "") {
 		keys := lostKeys(before[i], after)
 		if keys != nil && offer[keys[0]] != nil && !slices.ContainsFunc(keys, e.decides) {
@@ -112,16 +123,20 @@ func (g *rig) pasteOffer(e edit, warnings []problem, before []observation, count
 	return nil
 }
 
-// loadRoutes applies a file with these routes, and returns its warnings.
-func (g *rig) loadRoutes(routes []object) []problem {
+// loadRoutes applies a file with these routes, and returns its problems. The gateway may reject it for openings.
+func (g *rig) loadRoutes(routes []object) (problems []problem, applied bool) {
+	problems, applied = g.loadText(g.fileWith(routes))
+	if !applied && !onlyOpenings(problems) {
+		g.t.Fatalf("%s: %v", encode(routes), problems)
+	}
+	return problems, applied
+}
+
+func (g *rig) fileWith(routes []object) string {
 	file := maps.Clone(g.base)
 	file["routes"] = routes
 	file["auth"] = object{"issuers": []object{{"issuer": g.provider.URL(), "audience": audience}}}
-	problems, applied := g.loadText(string(encode(file)))
-	if !applied {
-		g.t.Fatalf("%s: %v", encode(routes), problems)
-	}
-	return problems
+	return string(encode(file))
 }
 
 // observation is what the response to a probe shows.
@@ -206,15 +221,16 @@ func (e edit) decides(key string) bool {
 	return e.added[key] != nil || (relaxed && slices.Contains(keysOfCallers, key))
 }
 
-// isNamedBy reports whether a warning says that the added route lacks one of the keys. The warnings about a host and
-// about a second path name a route to repeat, and not all keys.
+// isNamedBy reports whether a problem says that the added route lacks one of the keys. That about a second path names a
+// route to repeat, and not all keys.
 func (e edit) isNamedBy(w problem, keys []string) bool {
-	added := fmt.Sprintf("routes[%d]", len(e.routes))
 	switch {
-	case w.Path != added:
-		return strings.HasPrefix(w.Message, "the host decides before the path, so "+added)
+	case w.Path != fmt.Sprintf("routes[%d]", len(e.routes)):
+		return false
 	case e.prefix != "":
 		return strings.Contains(w.Message, "reaches the same path")
+	case strings.HasPrefix(w.Message, "the host decides before the path"):
+		return true
 	}
 	return slices.ContainsFunc(keys, func(key string) bool { return strings.Contains(w.Message, " "+key) })
 }

@@ -37,7 +37,8 @@ type narrowing struct {
 // credential then gets 401 because of require.
 func (n narrowing) requiresOfOptionalCallers() bool {
 	edited := n.before.routes[len(n.before.routes)-1]
-	return edited["auth"] == "optional" && edited["require"] != nil
+	permissions, _ := edited["require"].([]string)
+	return edited["auth"] == "optional" && len(permissions) > 0
 }
 
 func generateNarrowing(seed uint64) narrowing {
@@ -49,9 +50,11 @@ func generateNarrowing(seed uint64) narrowing {
 	others, last := routes[:len(routes)-1], routes[len(routes)-1]
 	n := narrowing{kind: pickKey(d, narrowings)}
 	for _, route := range others {
-		n.after = append(n.after, d.protected(route, 10))
+		n.after = append(n.after, withOptOuts(d.protected(route, 10)))
 	}
-	withSameRules := func(r model.Route) object { return dice{rand.New(rand.NewPCG(seed, 3))}.protected(r, 30) }
+	withSameRules := func(r model.Route) object {
+		return withOptOuts(dice{rand.New(rand.NewPCG(seed, 3))}.protected(r, 30))
+	}
 	n.before.routes = append(slices.Clone(n.after), withSameRules(last))
 	for range requestsOfCase {
 		r := d.request(last.Host, last.Path, last.Methods, last.Beta)
@@ -91,9 +94,11 @@ func TestANarrowedOrDeletedRouteLetsNobodyInInSilence(t *testing.T) {
 
 // playNarrowing returns the first caller who passes after the edit, while no warning names the key that rejected it.
 func (g *rig) playNarrowing(n narrowing, counts tally) error {
-	g.loadRoutes(n.before.routes)
+	if _, applied := g.loadRoutes(n.before.routes); !applied {
+		return nil
+	}
 	before := g.observeAll(n.before, "")
-	warnings := g.loadRoutes(n.after)
+	warnings, _ := g.loadRoutes(n.after)
 	for i, after := range g.observeAll(n.before, "") {
 		if before[i].rejection == "" || after.rejection != "" {
 			continue

@@ -147,7 +147,7 @@ func (g *rig) render(f model.File, tests ...object) string {
 		if route.Beta {
 			entry["headers"] = object{"X-Beta": "1"}
 		}
-		routes = append(routes, entry)
+		routes = append(routes, deliberate(entry, route))
 		named[route.Login] = append(named[route.Login], route.Name)
 	}
 	if f.SelfService != nil {
@@ -155,7 +155,8 @@ func (g *rig) render(f model.File, tests ...object) string {
 	}
 	logins := map[string]object{}
 	for name, path := range loginPaths {
-		routes = append(routes, object{"name": name, "host": name + loginHosts, "path": "/*", "service": services[0]})
+		login := object{"name": name, "host": name + loginHosts, "path": "/*", "service": services[0]}
+		routes = append(routes, withOptOuts(login))
 		logins[name] = object{
 			"issuer": g.provider.URL(), "client_id": providertest.ClientID, "client_secret": providertest.ClientSecret,
 			"path": path, "routes": append(named[name], name), "idle_timeout": "30d", "max_age": "30d",

@@ -1,0 +1,161 @@
+package conf
+
+import (
+	"slices"
+
+	"go4.org/netipx"
+)
+
+// comparison has what the checks know that compare the routes of a file.
+type comparison struct {
+	doc   *Document
+	order *precedence
+	keys  []routeKeys   // by route
+	paths []servicePath // by route
+
+	byHandlers pathTrees // the entries of routes, by the paths that their services get
+}
+
+func newComparison(doc *Document) *comparison {
+	handlers := map[string]string{}
+	for name, s := range doc.Services {
+		handlers[name] = s.UpstreamsKey()
+		if len(s.Upstreams) == 0 || s.Upstreams[0].URL == "" { // a variable is absent
+			handlers[name] = name
+		}
+	}
+	c := &comparison{doc: doc, order: newPrecedence(doc.Routes), byHandlers: pathTrees{}}
+	for i := range doc.Routes {
+		keys := doc.keysOfRoute(i)
+		keys.handlers = handlers[doc.Routes[i].Service]
+		c.keys = append(c.keys, keys)
+	}
+	for i := range doc.Routes {
+		if doc.Routes[i].HidesPaths() {
+			c.paths = append(c.paths, c.hiddenPathOf(i))
+			continue
+		}
+		path := c.servicePathOf(i, i)
+		c.paths = append(c.paths, path)
+		if path.text == "" {
+			continue
+		}
+		for _, e := range c.order.entries[i] {
+			c.byHandlers.add(c.keys[i].handlers, path.pattern, e)
+		}
+	}
+	return c
+}
+
+// guardsHandlersOf reports whether the rules of the route guarded concern the handlers that route i leads to. A route
+// that responds with an error concerns those of its wider route, and without such a route all.
+func (c *comparison) guardsHandlersOf(guarded, i int) bool {
+	if c.doc.Routes[guarded].Service != "" {
+		return c.keys[guarded].handlers == c.keys[i].handlers
+	}
+	hidden := &c.paths[guarded]
+	return hidden.text == "" || c.keys[hidden.via].handlers == c.keys[i].handlers
+}
+
+// accessRule is a setting that rejects some callers.
+type accessRule struct {
+	routeSetting
+	decidedBy keySet
+}
+
+var accessRules = declaredAccessRules()
+
+func declaredAccessRules() (rules []accessRule) {
+	for _, s := range routeSettings {
+		if s.role.Has(Access) {
+			rules = append(rules, accessRule{s, keysNamed(decidingKey(s.key))})
+		}
+	}
+	return rules
+}
+
+// decidingKey returns the key by which a route decides about an access rule of another one. auth: none does not, because
+// every open route has it, whatever it leads to.
+func decidingKey(key string) string {
+	if key == "auth" || key == "respond" {
+		return "require"
+	}
+	return key
+}
+
+// isLost reports whether the route with a rule may reject callers by it whom the other route admits.
+func (c *comparison) isLost(rule *accessRule, with, other int) bool {
+	a, b := &c.doc.Routes[with], &c.doc.Routes[other]
+	switch {
+	case rule.key == "auth":
+	case c.keys[with].set&rule.decidedBy == 0:
+		return false
+	case c.keys[other].set&rule.decidedBy == 0:
+		return true
+	case rule.key == "allow":
+		return !demandsAllOf(b.Allow, a.Allow)
+	}
+	return rule.lost(a, b).Has(Access)
+}
+
+// lostRules returns the keys of the access rules of the route guarded that the route open lacks.
+func (c *comparison) lostRules(guarded, open int) (lost []string) {
+	if c.doc.Routes[guarded].Respond != nil {
+		return []string{"respond"}
+	}
+	for _, rule := range accessRules {
+		if c.isLost(&rule, guarded, open) {
+			lost = append(lost, rule.key)
+		}
+	}
+	return lost
+}
+
+// neededOptOuts returns the opt-outs without which the route open must not serve the paths of the route guarded, whose
+// rules with the lost keys it lacks. Another value of a key is no decision here, because open does not name these paths.
+func (c *comparison) neededOptOuts(guarded, open int, lost []string) (needed keySet) {
+	own := &c.keys[open]
+	for _, key := range lost {
+		optOut := keysNamed(decidingKey(key))
+		if own.set&optOut != 0 { // the key has a value, so it cannot also be empty
+			optOut = requireKey
+		}
+		if c.isCertain(key, guarded, open) {
+			needed |= optOut
+		}
+	}
+	return needed &^ (own.written &^ own.set)
+}
+
+// isCertain reports whether a lost rule rejects somebody whom the route open admits. Two different allow rules or
+// authorizers may mean the same, unless guarded has replaced this very one of a wider route.
+func (c *comparison) isCertain(key string, guarded, open int) bool {
+	lax := &c.doc.Routes[open]
+	widerHas := func(same func(*Route) bool) bool {
+		return slices.ContainsFunc(c.order.allWider(guarded), func(i int) bool { return same(&c.doc.Routes[i]) })
+	}
+	switch key {
+	case "allow":
+		return treatsCustomersAlike(lax.Allow) || widerHas(func(rt *Route) bool { return rt.Allow == lax.Allow })
+	case "authorizer":
+		return lax.Authorizer == "" || widerHas(func(rt *Route) bool { return rt.Authorizer == lax.Authorizer })
+	case "ip":
+		return c.keys[open].set&ipKey == 0 || c.deniesMore(guarded, open)
+	case "mcp":
+		return lax.MCP == nil && c.keys[guarded].binding&mcpKey != 0
+	}
+	return true
+}
+
+// deniesMore reports whether route a rejects an address that route b admits, whatever their variables and files have.
+func (c *comparison) deniesMore(a, b int) bool {
+	listsA, listsB := &c.doc.Routes[a].IP, &c.doc.Routes[b].IP
+	if c.doc.listsMayChange(a) || c.doc.listsMayChange(b) {
+		return listsA.deniesAll() && !listsB.deniesAll()
+	}
+	var rest netipx.IPSetBuilder
+	rest.AddSet(listsA.denied())
+	rest.RemoveSet(listsB.denied())
+	more, _ := rest.IPSet() // both sets are valid
+	return len(more.Ranges()) > 0
+}
