@@ -84,7 +84,7 @@ func TestChangesShowNoSecretAndAreBounded(t *testing.T) {
 
 func TestChangesNameTheVariablesOfTexts(t *testing.T) {
 	const more = `
-  - {path: "/in/${HOOK}/*", strip: "/in/${HOOK}", service: app, require: [], ip: {}}
+  - {path: "/in/${HOOK}/*", strip: "/in/${HOOK}", service: app, opens: ["/in/${HOOK}/api/admin/*"]}
   - {path: /bot, service: app, request: {path: "/bot${HOOK}/send"}}
   - {path: /a, host: "${HOOK}.example", service: app}
 tests: [{request: "GET /in/${HOOK}/a", expect: {route: "/in/${HOOK}/*"}}]

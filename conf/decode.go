@@ -21,6 +21,7 @@ type provenance struct {
 	absent    map[string]bool   // paths whose variable or file is not there; true: the value is a secret or a header's
 	undecided map[int]keySet    // by the index of a route, what it leaves out of its wider routes
 	needed    map[int]keySet    // by the index of a route, the opt-outs without which the file does not load
+	covered   map[int][]string  // by the index of a route, the paths that its opens lacks
 
 	variableLists map[string]bool // paths of lists that have a variable or a file, even an empty one
 
@@ -54,7 +55,7 @@ func newDecoder(r *report, sources *Sources, env func(string) (string, bool)) *d
 		provenance: provenance{sources: sources, positions: map[string]Position{}, given: map[string]bool{},
 			written: map[string]string{}, fromFile: map[string]bool{}, absent: map[string]bool{},
 			decided: map[string]bool{}, undecided: map[int]keySet{}, replaced: map[string]string{},
-			needed: map[int]keySet{}, variableLists: map[string]bool{},
+			needed: map[int]keySet{}, covered: map[int][]string{}, variableLists: map[string]bool{},
 			variables: func() map[string]string { return variables }},
 	}
 }

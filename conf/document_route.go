@@ -88,6 +88,10 @@ type Route struct {
 	// request.method, request.host, request.path and request.headers.
 	Allow string `yaml:"allow" role:"access" in:"file,policy" json:",omitempty" lines:"true" optout:"''"`
 
+	// Paths of stricter routes that this route serves on purpose without their access rules, as the error names them. It
+	// changes no request. Imports write it where the source serves such paths.
+	Opens []string `yaml:"opens" role:"none" in:"file" json:"-"`
+
 	// An additional rate limit for this route.
 	Limit *RouteLimit `yaml:"limit" role:"traffic" in:"file,policy" optout:"none"`
 

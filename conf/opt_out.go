@@ -34,6 +34,7 @@ type MissingOptOuts struct {
 	Position Position     // of the route
 	All      []*yaml.Node // for the errors and the warnings
 	Needed   []*yaml.Node // for the errors alone
+	Opens    []string     // what the errors need in [Route.Opens]
 }
 
 // Draft is a generated file, to whose routes its generator will add opt-outs.
@@ -60,10 +61,11 @@ func LoadDraft(path string, content []byte, env func(string) (string, bool)) Dra
 		return draft
 	}
 	for i := range d.Routes {
-		needed := d.needed[i] &^ d.keysOfRoute(i).written
-		if all := d.undecided[i] | needed; all != 0 {
-			missing := MissingOptOuts{d.Pos(indexPath("routes", i)), all.optOuts(), needed.optOuts()}
-			draft.OptOuts = append(draft.OptOuts, missing)
+		all := d.undecided[i] | d.needed[i]
+		if all != 0 || d.covered[i] != nil {
+			draft.OptOuts = append(draft.OptOuts, MissingOptOuts{
+				Position: d.Pos(indexPath("routes", i)), All: all.optOuts(), Needed: d.needed[i].optOuts(), Opens: d.covered[i],
+			})
 		}
 	}
 	return draft

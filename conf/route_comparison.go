@@ -14,6 +14,8 @@ type comparison struct {
 	paths []servicePath // by route
 
 	byHandlers pathTrees // the entries of routes, by the paths that their services get
+
+	hasVariablePaths bool // so no hint may list paths
 }
 
 func newComparison(doc *Document) *comparison {
@@ -29,6 +31,7 @@ func newComparison(doc *Document) *comparison {
 		keys := doc.keysOfRoute(i)
 		keys.handlers = handlers[doc.Routes[i].Service]
 		c.keys = append(c.keys, keys)
+		c.hasVariablePaths = c.hasVariablePaths || doc.pathsExpanded(i)
 	}
 	for i := range doc.Routes {
 		if doc.Routes[i].HidesPaths() {
@@ -111,20 +114,44 @@ func (c *comparison) lostRules(guarded, open int) (lost []string) {
 	return lost
 }
 
-// neededOptOuts returns the opt-outs without which the route open must not serve the paths of the route guarded, whose
-// rules with the lost keys it lacks. Another value of a key is no decision here, because open does not name these paths.
-func (c *comparison) neededOptOuts(guarded, open int, lost []string) (needed keySet) {
-	own := &c.keys[open]
-	for _, key := range lost {
-		optOut := keysNamed(decidingKey(key))
-		if own.set&optOut != 0 { // the key has a value, so it cannot also be empty
-			optOut = requireKey
-		}
-		if c.isCertain(key, guarded, open) {
-			needed |= optOut
-		}
+// exposure says that a route serves paths of a stricter one, which it does not name. Another value of a key is no
+// decision there, because its author has not thought of these paths.
+type exposure struct {
+	guarded int
+	lost    []string // the keys of its rules
+	path    string   // that clients send
+	certain bool
+}
+
+// exposures are those of one route.
+type exposures struct {
+	worst exposure // the first certain one, or else the first one; without any, it has no lost keys
+	paths []string // of the certain ones
+	known map[string]bool
+}
+
+// expose adds an exposure by the route open, unless its opens has the path. It reports whether that is now the worst.
+func (c *comparison) expose(all *exposures, open int, e exposure) bool {
+	if len(e.lost) == 0 || c.keys[open].opens[decodedShape(e.path)] {
+		return false
 	}
-	return needed &^ (own.written &^ own.set)
+	e.certain = c.losesCertainly(open, e)
+	if e.certain && !all.known[e.path] {
+		if all.known == nil {
+			all.known = map[string]bool{}
+		}
+		all.known[e.path] = true
+		all.paths = append(all.paths, e.path)
+	}
+	isWorst := all.worst.lost == nil || (e.certain && !all.worst.certain)
+	if isWorst {
+		all.worst = e
+	}
+	return isWorst
+}
+
+func (c *comparison) losesCertainly(open int, e exposure) bool {
+	return slices.ContainsFunc(e.lost, func(key string) bool { return c.isCertain(key, e.guarded, open) })
 }
 
 // isCertain reports whether a lost rule rejects somebody whom the route open admits. Two different allow rules or

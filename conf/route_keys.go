@@ -96,12 +96,20 @@ type routeKeys struct {
 	set         keySet // with a value whose effect can be lost
 	needsCaller keySet // of those that are set
 	binding     keySet // of those that are set; a narrower route that leaves one out is an error
+
+	opens map[string]bool // the decoded shapes of [Route.Opens]
 }
 
 func (d *Document) keysOfRoute(i int) routeKeys {
 	k := routeKeys{route: &d.Routes[i], shape: decodedShape(d.Routes[i].Path)}
 	if k.route.respondsItself() {
 		return k
+	}
+	if len(k.route.Opens) > 0 {
+		k.opens = map[string]bool{}
+	}
+	for _, opened := range k.route.Opens {
+		k.opens[decodedShape(opened)] = true
 	}
 	path := indexPath("routes", i) + "."
 	for bit, f := range comparedFields {

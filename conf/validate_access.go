@@ -81,7 +81,9 @@ func (v *validator) onlySelects(c *comparison, i int) bool {
 }
 
 // selectingKeys say which requests a route takes. A route for some callers must also find their credentials.
-var selectingKeys = []string{"name", "path", "host", "methods", "headers", "tenants", "tiers", "auth", "token_from"}
+var selectingKeys = []string{
+	"name", "path", "host", "methods", "headers", "tenants", "tiers", "auth", "token_from", "opens",
+}
 
 // varies reports whether route i writes a setting that the other route does not have, or leads to another place.
 func (d *Document) varies(i int, other *Route) bool {

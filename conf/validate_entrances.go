@@ -51,20 +51,31 @@ func cutLike(path, prefix string) (head, below string) {
 
 // sideEntrances reports each route by which callers reach what another route guards at the same service.
 func (v *validator) sideEntrances(c *comparison) {
-	found := make([]worst, len(v.doc.Routes))
+	found := make([]exposures, len(v.doc.Routes))
+	isEqual := make([]bool, len(v.doc.Routes)) // the route leads to the very paths of a stricter one
 	for guarded := range v.doc.Routes {
 		for _, side := range c.beside(guarded) {
 			lost := c.undecidedRules(guarded, side.route)
-			if len(lost) > 0 && c.reaches(side, guarded) {
-				found[side.route].note(finding{guarded, lost, c.neededOptOuts(guarded, side.route, lost)})
+			if isEqual[side.route] || len(lost) == 0 || !c.reaches(side, guarded) {
+				continue
+			}
+			e := exposure{guarded: guarded, lost: lost, path: c.publicPath(side.route, guarded)}
+			if c.areEqual(side.route, guarded) && c.losesCertainly(side.route, e) {
+				v.reportEqualEntrance(c, side.route, e)
+				isEqual[side.route] = true
+			} else {
+				c.expose(&found[side.route], side.route, e)
 			}
 		}
 	}
-	for side, w := range found {
-		if w.found {
-			v.reportEntrance(c, side, w.finding)
+	for side, all := range found {
+		if isEqual[side] {
+			continue
 		}
-		if w.needed == 0 && v.doc.Routes[side].Service != "" {
+		if all.worst.lost != nil {
+			v.reportWiderEntrance(c, side, &all)
+		}
+		if !all.worst.certain && v.doc.Routes[side].Service != "" {
 			v.narrowerEntrance(c, side)
 		}
 	}
@@ -85,8 +96,8 @@ func (v *validator) narrowerEntrance(c *comparison, side int) {
 		}
 		v.doc.undecided[side] |= lost
 		at := indexPath("routes", side)
-		hint := "give this route the same rules; to do without, add `" + membersText(lost.optOuts()...) + "`"
-		v.openf(side, lost, at, hint, "reaches the same path of the service as %s, without its %s",
+		hint := "give this route the same rules; to do without, add " + v.needOptOuts(side, lost)
+		v.openf(true, at, hint, "reaches the same path of the service as %s, without its %s",
 			v.routeAt(guarded.route, at), enumerate(lost.names()))
 		return
 	}
@@ -178,36 +189,36 @@ func (c *comparison) publicPath(side, guarded int) string {
 	return cmp.Or(head+below, "/")
 }
 
-func (v *validator) reportEntrance(c *comparison, side int, f finding) {
-	at := indexPath("routes", side)
-	path := "a path of this route"
-	if !v.pathsExpanded(side) && !v.pathsExpanded(f.guarded) && !v.pathsExpanded(c.paths[f.guarded].via) {
-		path = c.publicPath(side, f.guarded)
-	}
+func (v *validator) reportEqualEntrance(c *comparison, side int, e exposure) {
 	var keys keySet
-	for _, key := range f.lost {
+	for _, key := range e.lost {
 		keys |= keysNamed(decidingKey(key))
 	}
-	var hint string
-	switch {
-	case c.areEqual(side, f.guarded):
-		hint = "give this route the same rules, or a narrower path; to do without, add `" +
-			membersText(keys.optOuts()...) + "`"
-	case c.doc.Routes[f.guarded].Respond != nil:
-		hint = "add a route for that path, with the same respond to hide it, or with this route's settings to serve it"
-	default:
-		hint = "add a route for that path with the same rules, or with `respond: {status: 404}`; " +
-			"if these callers are meant to pass, add a copy of this route with that path"
-		if unwritten := keys &^ c.keys[side].written; unwritten != 0 {
-			hint += " and `" + membersText(unwritten.optOuts()...) + "`"
-		}
+	e.certain = true
+	v.reportEntrance(c, side, e,
+		"give this route the same rules, or a narrower path; to do without, add "+v.needOptOuts(side, keys))
+}
+
+func (v *validator) reportWiderEntrance(c *comparison, side int, all *exposures) {
+	hint := "add a route for that path with the same rules, or with `respond: {status: 404}`; "
+	if c.doc.Routes[all.worst.guarded].Respond != nil {
+		hint = "add a route for that path with the same respond; "
 	}
-	v.openf(side, f.needed, at, hint, "%s reaches the same path of the service as %s, without its %s",
-		path, v.routeAt(f.guarded, at), enumerate(f.lost))
+	v.reportEntrance(c, side, all.worst, hint+v.needPaths(c, side, all))
+}
+
+func (v *validator) reportEntrance(c *comparison, side int, e exposure, hint string) {
+	at := indexPath("routes", side)
+	if v.doc.pathsExpanded(side) || v.doc.pathsExpanded(e.guarded) || v.doc.pathsExpanded(c.paths[e.guarded].via) {
+		e.path = "a path of this route"
+	}
+	v.openf(e.certain, at, hint, "%s reaches the same path of the service as %s, without its %s",
+		e.path, v.routeAt(e.guarded, at), enumerate(e.lost))
 }
 
 // pathsExpanded reports whether a variable has a part in the paths of route i.
-func (v *validator) pathsExpanded(i int) bool {
+func (d *Document) pathsExpanded(i int) bool {
 	at := indexPath("routes", i)
-	return v.expanded(at+".path") || v.expanded(at+".strip") || v.expanded(at+".request.path.to")
+	isExpanded := func(key string) bool { return d.written[at+key] != "" }
+	return isExpanded(".path") || isExpanded(".strip") || isExpanded(".request.path.to") || d.variableLists[at+".opens"]
 }

@@ -8,41 +8,46 @@ import (
 )
 
 // This file finds openings: routes by which callers get around an access rule of another route. An opening is an error,
-// unless the comparison is not certain or the route has an opt-out.
+// unless the comparison is not certain or the route says that it is meant.
 
-// openf reports an error that the needed opt-outs on a route would end. Without any, it gives advice.
-func (v *validator) openf(route int, needed keySet, path, hint, format string, args ...any) {
-	if needed == 0 {
+// openf reports an opening, as an error if it is certain.
+func (v *validator) openf(certain bool, path, hint, format string, args ...any) {
+	if !certain {
 		v.advisef(path, hint, format, args...)
 		return
 	}
-	v.doc.needed[route] |= needed
 	v.dec.add(Problem{
 		Position: v.doc.Pos(path), Path: path, Message: fmt.Sprintf(format, args...), Hint: hint, opens: true,
 	})
 }
 
-// finding is a stricter route whose paths another route serves.
-type finding struct {
-	guarded int
-	lost    []string // the keys of its rules
-	needed  keySet   // see [comparison.neededOptOuts]
+// needOptOuts notes the keys that route i must write, and returns the line by which it does without them.
+func (v *validator) needOptOuts(i int, keys keySet) string {
+	v.doc.needed[i] |= keys
+	return "`" + membersText(keys.optOuts()...) + "`"
 }
 
-// worst has the first finding that is an error, or else the first one. Its opt-outs are those of all findings.
-type worst struct {
-	finding
-	found bool
-}
-
-// note adds a finding, and reports whether it is now the worst.
-func (w *worst) note(f finding) bool {
-	isWorse := !w.found || (w.needed == 0 && f.needed != 0)
-	if isWorse {
-		w.finding, w.found = f, true
+// needPaths notes the paths that route i must name, and returns the hint for those who mean to open them.
+func (v *validator) needPaths(c *comparison, i int, all *exposures) string {
+	v.doc.covered[i] = append(v.doc.covered[i], all.paths...)
+	route := indexPath("routes", i)
+	hint := "if these callers are meant to pass, add a copy of " + route + " with that path"
+	unwritten := keysNamed(all.worst.lost...) &^ c.keys[i].written
+	if slices.Contains(all.worst.lost, "auth") || slices.Contains(all.worst.lost, "respond") {
+		unwritten |= requireKey &^ c.keys[i].written
 	}
-	w.needed |= f.needed
-	return isWorse
+	if unwritten != 0 {
+		hint += " and `" + membersText(unwritten.optOuts()...) + "`"
+	}
+	paths := slices.Concat(v.doc.Routes[i].Opens, all.paths)
+	if !all.worst.certain {
+		paths = append(paths, all.worst.path)
+	}
+	line := membersText(Part(Route{Opens: paths}).Content...)
+	if c.hasVariablePaths || len(line) > 2*maxOfferedBytes {
+		return hint + ", or name each such path in its opens"
+	}
+	return hint + ", or give " + route + " `" + line + "`"
 }
 
 // hostRoutes reports each route that wins over a stricter one with a more specific path, because it names a host.
@@ -56,31 +61,31 @@ func (v *validator) hostRoutes(c *comparison) {
 		losesRules := func(t *taking) bool {
 			return t.isByHost() && c.guardsHandlersOf(t.other.route, i) && c.lostRules(t.other.route, i) != nil
 		}
-		var w worst
+		var all exposures
 		var host string
 		for t := range c.order.takings(i, strict, losesRules) {
-			lost := c.lostRules(t.other.route, i)
-			if w.note(finding{t.other.route, lost, c.neededOptOuts(t.other.route, i, lost)}) {
+			guarded := t.other.route
+			if c.expose(&all, i, exposure{guarded: guarded, lost: c.lostRules(guarded, i), path: routes[guarded].Path}) {
 				host = t.own.host
 			}
 		}
-		if w.found {
-			v.reportHostRoute(i, host, w.finding)
+		if all.worst.lost != nil {
+			v.reportHostRoute(c, i, host, &all)
 		}
 	}
 }
 
-func (v *validator) reportHostRoute(i int, host string, f finding) {
+func (v *validator) reportHostRoute(c *comparison, i int, host string, all *exposures) {
 	at := indexPath("routes", i)
-	guarded := indexPath("routes", f.guarded)
+	e := all.worst
 	condition := "`" + membersText(Part(Route{Hosts: Hosts{host}}).Content...) + "`"
 	if v.doc.variableLists[at+".host"] {
 		condition = "this route's host"
 	}
-	hint := fmt.Sprintf("to keep its rules, add a copy of %s with %s; "+
-		"if these callers are meant to pass, add a copy of this route with the path of %[1]s", guarded, condition)
-	v.openf(i, f.needed, at, hint, "the host decides before the path, so this route serves requests of %s without its %s",
-		v.routeAt(f.guarded, at), enumerate(f.lost))
+	hint := "to keep its rules, add a copy of " + indexPath("routes", e.guarded) + " with " + condition + "; " +
+		v.needPaths(c, i, all)
+	v.openf(e.certain, at, hint, "the host decides before the path, so this route serves requests of %s without its %s",
+		v.routeAt(e.guarded, at), enumerate(e.lost))
 }
 
 // liftedDenials reports each route that takes requests from a fixed 401 or 403, and does not say whom it admits.
@@ -96,8 +101,8 @@ func (v *validator) liftedDenials(c *comparison) {
 		}
 		for t := range c.order.takings(i, denials, lifts) {
 			at := indexPath("routes", i)
-			v.openf(i, requireKey, at, "say whom it admits, as in `require: [admin]`; "+
-				"if every caller with a credential is meant to pass, add `require: []`",
+			v.openf(true, at, "say whom it admits, as in `require: [admin]`; "+
+				"if every caller with a credential is meant to pass, add "+v.needOptOuts(i, requireKey),
 				"takes requests from %s, which rejects them, and has no access rule of its own",
 				v.routeAt(t.other.route, at))
 			break
@@ -170,25 +175,26 @@ func (v *validator) reportWrites(c *comparison, guarded, open int, methods []str
 		return
 	}
 	at := indexPath("routes", guarded) + ".methods"
-	other := indexPath("routes", open)
-	lost := c.lostRules(guarded, open)
-	needed := c.neededOptOuts(guarded, open, lost)
-	optOut := "add a copy of " + other + " with this path"
-	if unwritten := keysNamed(lost...) & c.keys[guarded].set &^ c.keys[open].written; unwritten != 0 {
-		optOut += " and `" + membersText(unwritten.optOuts()...) + "`"
-	}
+	e := exposure{guarded: guarded, lost: c.lostRules(guarded, open), path: v.doc.Routes[guarded].Path}
+	var optOut string
 	if c.namesWrites(open, guarded) {
-		needed = c.keys[open].lacks(&c.keys[guarded]) & entranceKeys
-		lost = needed.names()
-		optOut = "add `" + membersText(needed.optOuts()...) + "` to " + other
+		lacking := c.keys[open].lacks(&c.keys[guarded]) & entranceKeys
+		if lacking == 0 {
+			return
+		}
+		e.lost, e.certain = lacking.names(), true
+		optOut = "if they are meant to pass, add " + v.needOptOuts(open, lacking) + " to " + indexPath("routes", open)
+	} else {
+		var all exposures
+		if !c.expose(&all, open, e) {
+			return
+		}
+		e = all.worst
+		optOut = v.needPaths(c, open, &all)
 	}
-	if len(lost) == 0 {
-		return
-	}
-	v.openf(open, needed, at,
-		"to guard them too, add `"+strings.Join(methods, ", ")+"` to methods; if they are meant to pass, "+optOut,
+	v.openf(e.certain, at, "to guard them too, add `"+strings.Join(methods, ", ")+"` to methods; "+optOut,
 		"guards GET, but %s serves %s for these paths without this route's %s",
-		v.routeAt(open, at), enumerate(methods), enumerate(lost))
+		v.routeAt(open, at), enumerate(methods), enumerate(e.lost))
 }
 
 // hasOwnRules reports whether the route open rejects some callers whom the route guarded admits. It is then not laxer,

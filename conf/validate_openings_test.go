@@ -149,7 +149,8 @@ func TestWritingMustNotBeEasierThanReading(t *testing.T) {
 	checkVerdicts(t, [][3]string{
 		{read + " | /*", rejected, "routes[0].methods: guards GET, but routes[1] in line 3 serves PUT, PATCH and DELETE " +
 			"for these paths without this route's require; to guard them too, add `PUT, PATCH, DELETE` to methods; " +
-			"if they are meant to pass, add a copy of routes[1] with this path and `require: []`"},
+			"if these callers are meant to pass, add a copy of routes[1] with that path and `require: []`, " +
+			"or give routes[1] `opens: [/bill/*]`"},
 		{read + " | /*, service: twin", rejected},
 		{read + " | /bill/*", rejected, "add `require: []` to routes[1]"},
 		{read + " | /*, methods: [DELETE]", rejected, "serves DELETE for"},
@@ -158,7 +159,8 @@ func TestWritingMustNotBeEasierThanReading(t *testing.T) {
 		{"/bill/*, methods: [GET], require: [use, bill] | /*, require: [use]", rejected},
 		{`/beta, methods: [GET], allow: 'tier == "premium"' | /*, allow: 'tenant != ""'`, rejected},
 		{"/me, methods: [GET] | /*, auth: none", rejected, "this route's auth"},
-		{read + " | /*, require: []", warns},
+		{read + " | /*, require: []", rejected},
+		{read + " | /*, opens: [/bill/*]", loads},
 		{read + " | /* | /bill/*, require: []", loads},
 		{read + " | /* | /bill/*, respond: {status: 403}", loads},
 		{read + " | /*, service: b", loads},
@@ -195,7 +197,12 @@ func TestAHostsRouteMustNotCoverAStricterOne(t *testing.T) {
 		{staff + "/*" + gold + " | " + open + gold, rejected},
 		{staff + open + gold, warns},
 		{"/api/a, ip: {deny: [10.0.0.1]} | " + open + ", ip: {deny: [10.0.0.0/8]}", warns},
-		{admin + open + ", require: []", warns},
+		{admin + open + ", require: []", rejected},
+		{admin + "/api/a, require: [a] | " + open + ", opens: [/api/a]", rejected, "`opens: [/api/a, /api/admin/*]`"},
+		{admin + open + ", opens: [/api/*]", rejected},
+		{admin + open + ", opens: [admin]", rejected, "routes[1].opens[0]"},
+		{admin + open + ", opens: [/api/admin/*]", loads},
+		{staff + open + gold + ", opens: [/api/admin/*]", loads},
 		{admin + open + again + "[admin]", loads},
 		{admin + open + again + "[]", loads},
 		{admin + open + " | /api/admin/*, host: h.test", loads},
@@ -212,7 +219,7 @@ func TestAHostsRouteMustNotCoverAStricterOne(t *testing.T) {
 func TestTwoPathsToAHandlerMustHaveItsRules(t *testing.T) {
 	const api = "/api/*, strip: /api | /api/admin/*, strip: /api, require: [admin] | "
 	checkVerdicts(t, [][3]string{
-		{api + "/v2/*, strip: /v2", rejected, "add a copy of this route with that path and `require: []`"},
+		{api + "/v2/*, strip: /v2", rejected, "or give routes[2] `opens: [/v2/admin/*]`"},
 		{api + "/v2/*, strip: /v2, service: twin", rejected},
 		{api + "/admin/*", rejected, "to do without, add `require: []`"},
 		{api + "/v2/admin/export, strip: /v2", rejected},
@@ -220,7 +227,8 @@ func TestTwoPathsToAHandlerMustHaveItsRules(t *testing.T) {
 		{"/*, auth: none | /in/*, respond: {status: 403} | /v2/*, strip: /v2", rejected},
 		{"/* | /in/*, respond: {status: 403} | /v2/in/*, strip: /v2", rejected},
 		{"/* | /in/*, respond: {status: 403} | /v2/in/*, strip: /v2, require: [staff]", loads},
-		{api + "/v2/*, strip: /v2, require: []", warns},
+		{api + "/v2/*, strip: /v2, require: []", rejected},
+		{api + "/v2/*, strip: /v2, opens: [/v2/admin/*]", loads},
 		{`/a/x, strip: /a, allow: 'tenant == "a"' | /b/*, strip: /b, allow: 'tenant in ["a"]'`, warns},
 		{api + "/v2/*, strip: /v2 | /v2/admin/*, strip: /v2, require: []", loads},
 	})

@@ -98,6 +98,11 @@ func (v *validator) match(path string, rt *Route) {
 	if rt.Path != "" {
 		v.syntax(path+".path", rt.Path, routePath(rt.Path))
 	}
+	for at, opened := range v.texts(path+".opens", rt.Opens) {
+		if !strings.HasPrefix(opened, "/") {
+			v.invalid(at, opened, "is not a path", "write the path of the stricter route, such as /admin/*")
+		}
+	}
 	for at, host := range v.texts(path+".host", rt.Hosts) {
 		v.syntax(at, host, hostPattern(host))
 	}

@@ -130,7 +130,8 @@ func (v *validator) narrowerRoutes(c *comparison) {
 		if v.dec.count[kind] < maxProblems { // further problems are only counted
 			hint = hints.hint(i, lost.list)
 		}
-		v.openf(i, needed, indexPath("routes", i), hint, "takes requests %s", v.describeLosses(i, lost.list))
+		v.doc.needed[i] |= needed
+		v.openf(needed != 0, indexPath("routes", i), hint, "takes requests %s", v.describeLosses(i, lost.list))
 	}
 }
 

@@ -268,7 +268,7 @@ func TestASecondPathToAGuardedHandlerIsReported(t *testing.T) {
 		{api + "/export, request: {path: /admin/export}, require: []", ""},
 		{api + "/api/admin/a, strip: /api, require: [] | /v2/admin/a, strip: /v2", ""},
 		{hidden + "/v2/*, strip: /v2", " /v2/internal/* reaches"},
-		{hidden + "/v2/*, strip: /v2 | /api/*, headers: {X-Beta: a}, service: b", "this route's settings to serve it"},
+		{hidden + "/v2/*, strip: /v2 | /api/*, headers: {X-Beta: a}, service: b", "with the same respond; if these callers"},
 		{"/*, service: b | /api/*, strip: /api, methods: [GET] | /api/in/*, respond: {status: 404} | /v2/*, strip: /v2", " /v2/in/* reaches"},
 		{"/staff/*, strip: /staff, require: [a] | /api/*, strip: /api, require: [], methods: [GET] | /api/x, strip: /api", "routes[2]: reaches"},
 		{"/api/*, strip: /api, require: [a] | /*, service: b, require: [] | /export", "routes[2]: reaches"},

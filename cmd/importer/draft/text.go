@@ -53,7 +53,7 @@ func (d *Draft) optOut(path string, loaded conf.Draft) conf.Problems {
 	for d.addOptOuts(loaded.OptOuts) && len(loaded.Openings) > 0 {
 		loaded = conf.LoadDraft(path, d.render(), os.LookupEnv) // one error about a route may hide the next
 	}
-	return loaded.Openings
+	return append(loaded.Problems, loaded.Openings...)
 }
 
 // addOptOuts reports whether it has added any. A route whose protection was not carried over gets only those without
@@ -69,7 +69,8 @@ func (d *Draft) addOptOuts(all []conf.MissingOptOuts) (added bool) {
 			settings = missing.Needed
 		}
 		e.optOuts = append(e.optOuts, settings...)
-		added = added || len(settings) > 0
+		e.Value.Opens = slices.Compact(slices.Sorted(slices.Values(slices.Concat(e.Value.Opens, missing.Opens))))
+		added = added || len(settings)+len(missing.Opens) > 0
 	}
 	return added
 }

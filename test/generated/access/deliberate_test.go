@@ -12,9 +12,28 @@ import (
 
 var optOuts = object{
 	"require": []string{}, "ip": object{}, "allow": "", "authorizer": "", "https_only": false, "service_for": object{},
+	"opens": coveredPaths(),
 }
 
-// withOptOuts returns a route that writes each access rule, with its empty value unless it has another.
+// coveredPaths returns the paths of all generated routes, also below the prefix of a copy.
+func coveredPaths() (all []string) {
+	for _, path := range slices.Concat(pathPatterns, parameterPatterns, narrowedPatterns()) {
+		all = append(all, path, prefixOfTheCopy+path)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(all)))
+}
+
+func narrowedPatterns() (all []string) {
+	for _, path := range slices.Concat(pathPatterns, parameterPatterns) {
+		for _, rest := range narrowerRests {
+			all = append(all, strings.Replace(path, "*", rest, 1))
+		}
+	}
+	return all
+}
+
+// withOptOuts returns a route that writes each access rule, with its empty value unless it has another, and may
+// cover any other route.
 func withOptOuts(route object) object {
 	decided := maps.Clone(optOuts)
 	maps.Copy(decided, route)

@@ -54,6 +54,8 @@ var (
 	}
 )
 
+var parameterPatterns = []string{"/api/{id}/users", "/{section}/users", "/api/{id}/*"}
+
 const (
 	requestsOfCase = 8
 	callersOfCase  = 5
@@ -131,7 +133,7 @@ func (d dice) route() model.Route {
 		Path: pick(d, pathPatterns...), Beta: d.chance(10), Service: pick(d, "app", "app", "other"), Guard: d.guard(),
 	}
 	if d.chance(10) {
-		r.Path = pick(d, "/api/{id}/users", "/{section}/users", "/api/{id}/*")
+		r.Path = pick(d, parameterPatterns...)
 	}
 	if d.chance(20) {
 		r.Methods = pick(d, methods[:1], methods[1:], methods[2:])

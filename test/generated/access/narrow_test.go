@@ -11,13 +11,16 @@ import (
 	"sluice/test/generated/access/model"
 )
 
+// narrowerRests replace the * of a path.
+var narrowerRests = []string{"users", "items/*", ""}
+
 // narrowings change the conditions of a route. They narrow it, unless it had that condition with another value.
 var narrowings = map[string]func(dice, *model.Route){
 	"methods": func(d dice, r *model.Route) { r.Methods = pick(d, methods[:1], methods[:2], methods[2:]) },
 	"host":    func(d dice, r *model.Route) { r.Host = pick(d, hostPatterns[2:]...) },
 	"headers": func(_ dice, r *model.Route) { r.Beta = true },
 	"path": func(d dice, r *model.Route) {
-		r.Path = strings.Replace(r.Path, "*", pick(d, "users", "items/*", ""), 1)
+		r.Path = strings.Replace(r.Path, "*", pick(d, narrowerRests...), 1)
 	},
 	"tenants": func(_ dice, r *model.Route) {
 		if r.Auth != "none" {

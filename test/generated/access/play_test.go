@@ -72,11 +72,8 @@ func (p *play) fail(kind, format string, args ...any) {
 
 func (p *play) loadFile(f model.File) (warnings []problem, applied bool) {
 	warnings, applied = p.load(f)
-	if !applied && !onlyOpenings(warnings) {
-		p.fail(refusedFile, "%v", warnings)
-	}
 	if !applied {
-		p.tally["files with openings"]++
+		p.fail(refusedFile, "%v", warnings)
 	}
 	return warnings, applied
 }
