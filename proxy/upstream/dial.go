@@ -107,6 +107,9 @@ func (e *Endpoint) open(ctx context.Context, t Timeouts) (net.Conn, error) {
 	if err := e.awaitAddress(ctx); err != nil {
 		return nil, err // Dial would look the name up again for each request
 	}
+	if e.isNewShortName() {
+		return e.reg.opts.dialShort(ctx, "tcp", e.addr)
+	}
 	return e.reg.opts.Dial(ctx, "tcp", e.addr)
 }
 

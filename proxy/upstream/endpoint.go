@@ -39,6 +39,7 @@ type Endpoint struct {
 	// the counters of removed addresses.
 	addresses    atomic.Pointer[[]*Endpoint]
 	unresolved   atomic.Pointer[absence] // nil unless the last lookup has left the name without an address
+	wasFound     atomic.Bool             // a lookup of this process has found an address
 	lookupNow    wait.Signal             // requests an early lookup
 	named        *Endpoint               // for an address: the endpoint of its name; else nil
 	address      netip.Addr              // for an address

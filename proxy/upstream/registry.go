@@ -32,7 +32,13 @@ type Options struct {
 	// IdleTimeout closes connections that have been idle for longer, whatever the upstream announces. Default:
 	// 60s
 	IdleTimeout time.Duration
+
+	// These replace Dial and Resolve for a new short name. They differ only for the system's resolver.
+	dialShort    func(ctx context.Context, network, address string) (net.Conn, error)
+	resolveShort resolveFunc
 }
+
+type resolveFunc = func(ctx context.Context, network, host string) ([]netip.Addr, error)
 
 // Registry owns what outlives a configuration: endpoints with their connections, health and ejections, and the
 // goroutines that check them. Its methods are safe for concurrent use.
@@ -63,12 +69,15 @@ type checker struct {
 
 // NewRegistry returns an empty registry. It starts nothing.
 func NewRegistry(o Options) *Registry {
+	usesSystemResolver := o.Dial == nil && o.Resolve == nil
 	if o.Dial == nil {
 		o.Dial = new(net.Dialer).DialContext
-		if o.Resolve == nil {
-			o.Resolve = net.DefaultResolver.LookupNetIP
-			o.CanonicalName = (&net.Resolver{Dial: dialUntilDone}).LookupCNAME
-		}
+	}
+	o.dialShort, o.resolveShort = o.Dial, o.Resolve
+	if usesSystemResolver {
+		o.Resolve = net.DefaultResolver.LookupNetIP
+		o.CanonicalName = (&net.Resolver{Dial: dialUntilDone}).LookupCNAME
+		o.dialShort, o.resolveShort = dialShortName, resolveShortName
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	o.IdleTimeout = cmp.Or(o.IdleTimeout, time.Minute)

@@ -53,6 +53,7 @@ func (e *Endpoint) followDNS(ctx context.Context) {
 		e.reg.resolved(e, found)
 		e.probeUnconfirmed(ctx, found)
 		if len(found.addresses) > 0 && !slices.Equal(found.addresses, lastFound) {
+			e.wasFound.Store(true)
 			lastFound = found.addresses
 			fullName = found.name
 			if found.name == e.name { // the search may have ended in another domain
@@ -106,13 +107,17 @@ func (e *Endpoint) lookupName(ctx context.Context, fullName string) *lookupResul
 	if !hasAddress && !isWhole {
 		timeout = patientLookup
 	}
-	found := e.reg.lookupBoth(ctx, e.name, timeout)
+	if e.isNewShortName() {
+		return lookupBoth(ctx, e.reg.opts.resolveShort, e.name, timeout)
+	}
+	resolve := e.reg.opts.Resolve
+	found := lookupBoth(ctx, resolve, e.name, timeout)
 	switch {
 	case len(found.addresses) > 0:
 	case found.err() != errNoAddress && (isWhole || isNew):
 		// With ndots:5, the resolver tries the name as it is written last, after domains that may be silent. A name that
 		// was found in one of these domains may belong to a stranger without it.
-		direct := e.reg.lookupBoth(ctx, e.name+".", lookupTimeout)
+		direct := lookupBoth(ctx, resolve, e.name+".", lookupTimeout)
 		if isWhole || len(direct.addresses) > 0 {
 			return direct
 		}
@@ -121,21 +126,21 @@ func (e *Endpoint) lookupName(ctx context.Context, fullName string) *lookupResul
 		// Only the name's own domain counts, or a broken one beside it would keep the addresses for ever.
 		ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 		defer cancel()
-		_, err := e.reg.lookup(ctx, "ip4", fullName)
+		_, err := lookupFamily(ctx, resolve, "ip4", fullName)
 		found.err4, found.err6 = err, err
 	}
 	return found
 }
 
 // lookupBoth looks up both families at once.
-func (r *Registry) lookupBoth(ctx context.Context, name string, timeout time.Duration) *lookupResult {
+func lookupBoth(ctx context.Context, resolve resolveFunc, name string, timeout time.Duration) *lookupResult {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	l := &lookupResult{name: name, began: time.Now()}
 	var four, six []netip.Addr
 	var other sync.WaitGroup
-	other.Go(func() { six, l.err6 = r.lookup(ctx, "ip6", name) })
-	four, l.err4 = r.lookup(ctx, "ip4", name)
+	other.Go(func() { six, l.err6 = lookupFamily(ctx, resolve, "ip6", name) })
+	four, l.err4 = lookupFamily(ctx, resolve, "ip4", name)
 	other.Wait()
 	l.addresses = slices.Concat(four, six)
 	return l
@@ -167,9 +172,9 @@ func dialUntilDone(ctx context.Context, network, address string) (net.Conn, erro
 	return conn, err
 }
 
-// lookup returns the addresses of one family. It is no error if the resolver says that there are none.
-func (r *Registry) lookup(ctx context.Context, network, name string) ([]netip.Addr, error) {
-	list, err := r.opts.Resolve(ctx, network, name)
+// lookupFamily returns the addresses of one family. It is no error if the resolver says that there are none.
+func lookupFamily(ctx context.Context, resolve resolveFunc, network, name string) ([]netip.Addr, error) {
+	list, err := resolve(ctx, network, name)
 	var failed *net.DNSError
 	var otherFamily *net.AddrError // the name is in /etc/hosts, with addresses of the other family
 	notFound := errors.As(err, &failed) && failed.IsNotFound

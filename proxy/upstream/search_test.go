@@ -353,6 +353,22 @@ func TestAnOutageOfItsDomainLeadsAKnownNameToNoOutsideHost(t *testing.T) {
 	})
 }
 
+func TestANewShortNameIsNotLookedUpBareAfterASilentSearch(t *testing.T) {
+	for _, host := range []string{"shop", "shop.dev"} {
+		synctest.Test(t, func(t *testing.T) {
+			var p podResolver
+			for _, domain := range podDomains {
+				p.records.Store(host+"."+domain+".", silence)
+			}
+			p.records.Store(host+".", "127.0.0.2")
+			s := p.start(t, host)
+			wantAddressAfter(t, s, 2*time.Minute, "")
+			p.records.Store(host+"."+podDomains[0]+".", "127.0.0.1")
+			wantAddressAfter(t, s, 2*(patientLookup+lookupInterval), "127.0.0.1")
+		})
+	}
+}
+
 func TestAQueryForTheFullNameEndsWithItsContext(t *testing.T) {
 	silent, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
