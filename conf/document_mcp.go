@@ -1,5 +1,10 @@
 package conf
 
+import (
+	"slices"
+	"strings"
+)
+
 // MCP makes a route that of a server of the Model Context Protocol. docs/guides/mcp.md has examples.
 type MCP struct {
 	// Rules for tools, by name. A name may end in *. Only the most specific rule applies. A tool without a rule has the
@@ -17,9 +22,10 @@ type MCP struct {
 	// Absent: the audiences in auth.issuers.
 	Audience OneOrMore `yaml:"audience"`
 
-	// A permission of a bearer token counts only if it is also in the token's scope or scp claim. Set it for Auth0,
-	// which lists all permissions of the user, whichever of them the user has granted to the client.
-	// Reason for the default: the roles of Keycloak and Entra ID are no scopes.
+	// A permission of a bearer token counts only if it is also in the token's scope or scp claim. Auth0 lists all
+	// permissions of the user, whichever of them the user has granted to the client. Write false if your permissions
+	// are no scopes. Absent: true if the route or one of its rules has require, and an issuer has a permissions_claim
+	// that ends in permissions.
 	RequireScope bool `yaml:"require_scope" json:",omitempty"`
 
 	// Extension methods that are also forwarded, at the route's cost. Other unknown methods are rejected. Absent: none.
@@ -69,10 +75,14 @@ func (m *MCP) ruleTables() map[string]map[string]MCPRule {
 	return map[string]map[string]MCPRule{"tools": m.Tools, "prompts": m.Prompts, "resources": m.Resources}
 }
 
-// deriveMCP fills in the defaults of the limits. m may be nil.
-func (d *Document) deriveMCP(path string, m *MCP) {
+// deriveMCP fills in the defaults of require_scope and of the limits, if the route has mcp.
+func (d *Document) deriveMCP(path string, rt *Route) {
+	m := rt.MCP
 	if m == nil {
 		return
+	}
+	if !d.given[path+".require_scope"] {
+		m.RequireScope = d.mayExceedConsent(rt)
 	}
 	if m.Limit != nil {
 		d.deriveLimit(path+".limit", &m.Limit.Limit)
@@ -84,4 +94,19 @@ func (d *Document) deriveMCP(path string, m *MCP) {
 			}
 		}
 	}
+}
+
+// mayExceedConsent reports whether an MCP route requires permissions that may come from a claim such as Auth0's, which
+// does not show what the user has granted. The roles of Keycloak and Entra ID are no scopes, and are in other claims.
+func (d *Document) mayExceedConsent(rt *Route) bool {
+	requires := len(rt.Require) > 0
+	for _, rules := range rt.MCP.ruleTables() {
+		for _, rule := range rules {
+			requires = requires || len(rule.Require) > 0
+		}
+	}
+	isOfUser := func(claim string) bool { return strings.HasSuffix(claim, "permissions") } // also after a namespace
+	ignoresConsent := func(is Issuer) bool { return slices.ContainsFunc(is.PermissionsClaim, isOfUser) }
+	takesTokens := rt.Auth != "none" && !d.NamesCallers(rt.Authorizer)
+	return requires && takesTokens && slices.ContainsFunc(d.Auth.Issuers, ignoresConsent)
 }

@@ -171,6 +171,9 @@ func (e encoder) omits(f field, v reflect.Value) bool {
 	if e.printed && f.owner == "CORS" && f.key == "origins" { // it is required, and may be empty
 		return false
 	}
+	if e.printed && f.owner == "MCP" && f.key == "require_scope" { // its default may be true
+		return false
+	}
 	return f.preset == nil && empty(v)
 }
 

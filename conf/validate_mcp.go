@@ -20,7 +20,6 @@ func (v *validator) mcp() {
 		v.mcpRoute(route, rt)
 		v.mcpOtherSpelling(route, rt, index)
 		v.mcpAudience(path, rt)
-		v.mcpConsent(path, rt)
 		v.mcpUnlistedTools(path+".tools", rt.MCP.Tools)
 		v.mcpLimit(path+".limit", rt.MCP.Limit)
 		v.mcpMethods(path+".methods", rt.MCP.Methods)
@@ -82,24 +81,6 @@ func (v *validator) mcpAudience(path string, rt *Route) {
 	case len(audiences) == 0 && hasIssuers && rt.Auth != "none" && slices.ContainsFunc(v.doc.Routes, takesTokens):
 		v.warnf(path, "add audience: the URL of this MCP server, or the issuer's audience to share its tokens",
 			"tokens for the other routes open this MCP server, and the reverse")
-	}
-}
-
-// mcpConsent warns when permissions come from a claim such as Auth0's, which does not show what the user has granted.
-func (v *validator) mcpConsent(path string, rt *Route) {
-	requires := len(rt.Require) > 0
-	for _, rules := range rt.MCP.ruleTables() {
-		for _, rule := range rules {
-			requires = requires || len(rule.Require) > 0
-		}
-	}
-	isOfUser := func(claim string) bool { return strings.HasSuffix(claim, "permissions") } // also after a namespace
-	ignoresConsent := func(is Issuer) bool { return slices.ContainsFunc(is.PermissionsClaim, isOfUser) }
-	setting := path + ".require_scope"
-	takesTokens := rt.Auth != "none" && !v.doc.NamesCallers(rt.Authorizer)
-	if requires && takesTokens && !v.given(setting) && slices.ContainsFunc(v.doc.Auth.Issuers, ignoresConsent) {
-		v.advisef(setting, "add require_scope: true, or false if your permissions are no scopes",
-			"a client has all permissions of its user, also those that the user has not granted to it")
 	}
 }
 

@@ -37,7 +37,7 @@ func TestMistakesInMCPAreNamedWhereTheyStand(t *testing.T) {
 
 func TestMCPWarnsOfProtectionThatDoesNotApply(t *testing.T) {
 	const api = `}, {path: /api/*, service: tools`
-	const closed = `mcp: {require_scope: true, tools: {"*": {deny: true}, `
+	const closed = `mcp: {tools: {"*": {deny: true}, `
 	for route, path := range map[string]string{
 		closed + `"delete_*": {require: [w]}, delete_all: {cost: 2}}}`:     "routes[0].mcp.tools.delete_all",
 		closed + `"delete_*": {require: [w]}, delete_all: {require: []}}}`: "",
@@ -58,17 +58,9 @@ func TestMCPWarnsOfProtectionThatDoesNotApply(t *testing.T) {
 }
 
 func TestMCPAdvisesAgainstWaysAroundARule(t *testing.T) {
-	const scope, tools = "routes[0].mcp.require_scope", "routes[0].mcp.tools"
+	const tools = "routes[0].mcp.tools"
 	for _, c := range []struct{ claim, route, want string }{
-		{"permissions", `mcp: {}, require: [r]`, scope},
-		{"permissions", `mcp: {resources: {a: {require: [r]}}}`, scope},
-		{`[roles, "https://acme.example/permissions"]`, `mcp: {prompts: {a: {require: [r]}}}`, scope},
-		{"permissions", `mcp: {require_scope: true}, require: [r]`, ""},
-		{"permissions", `mcp: {require_scope: false}, require: [r]`, ""},
-		{"scope", `mcp: {}, require: [r]`, ""},
-		{"realm_access.roles", `mcp: {}, require: [r]`, ""},
-		{"[scp, roles]", `mcp: {}, require: [r]`, ""},
-
+		{"permissions", `mcp: {}, require: [r]`, ""},
 		{"scope", `mcp: {tools: {a: {require: [r]}, b: {deny: true}}}`, tools},
 		{"scope", `mcp: {tools: {a: {tenants: [acme]}, "*": {cost: 2}}}`, tools},
 		{"scope", `mcp: {tools: {a: {deny: true}, "*": {deny: true}}}`, ""},
@@ -91,5 +83,35 @@ routes: [{path: /mcp, service: tools, ` + c.route + `}]`
 		if d == nil || strings.Join(got, " ") != c.want {
 			t.Errorf("%s, %s: %v, want a warning at %q", c.claim, c.route, problems, c.want)
 		}
+	}
+}
+
+func TestMCPRequiresTheScopeWherePermissionsDoNotShowConsent(t *testing.T) {
+	for _, c := range []struct {
+		claim, route string
+		want         bool
+	}{
+		{"permissions", `mcp: {}, require: [r]`, true},
+		{"permissions", `mcp: {tools: {"*": {require: [r]}}}, auth: optional`, true},
+		{"permissions", `mcp: {resources: {a: {require: [r]}}}`, true},
+		{`[roles, "https://acme.example/permissions"]`, `mcp: {prompts: {a: {require: [r]}}}`, true},
+		{"permissions", `mcp: {require_scope: false}, require: [r]`, false},
+		{"permissions", `mcp: {}`, false},
+		{"permissions", `mcp: {}, require: [r], authorizer: names`, false},
+		{"scope", `mcp: {}, require: [r]`, false},
+		{"realm_access.roles", `mcp: {}, require: [r]`, false},
+		{"[scp, roles]", `mcp: {}, require: [r]`, false},
+		{"[scp, roles]", `mcp: {require_scope: true}, require: [r]`, true},
+	} {
+		text := `
+auth: {issuers: [{issuer: "https://id.example/", audience: api, permissions_claim: ` + c.claim + `}]}
+services: {tools: {upstreams: ["http://127.0.0.1:1"]}}
+authorizers: {names: {service: tools, protocol: forward_auth, path: /check, copy_headers: [X-Tenant-ID]}}
+routes: [{path: /mcp, service: tools, ` + c.route + `}]`
+		d, problems := Parse("sluice.yaml", []byte(text), nil)
+		if d == nil || d.Routes[0].MCP.RequireScope != c.want {
+			t.Errorf("%s, %s: %v, want require_scope: %t", c.claim, c.route, problems, c.want)
+		}
+		roundTrip(t, c.route, []byte(text))
 	}
 }

@@ -68,7 +68,7 @@ routes:
 `)
 			fields := []string{
 				"Content-Type: application/json",
-				"Authorization: " + g.token(issuer.Claims{Tenant: "acme", Permissions: []string{"read"}}),
+				"Authorization: " + g.token(granting("read", issuer.Claims{Tenant: "acme"})),
 			}
 			first := g.do(http.MethodPost, "/"+name, strings.NewReader(call), fields...)
 			if !strings.Contains(first.body, `"isError":false`) {

@@ -26,10 +26,12 @@ func withScope(claim string, scope any) issuer.Claims {
 	}
 }
 
-func TestMCPWithRequireScopeAClientHasOnlyWhatItsUserHasGranted(t *testing.T) {
+func TestMCPAClientHasOnlyWhatItsUserHasGranted(t *testing.T) {
 	a := newAgent(t)
-	a.as(withScope("scope", "mcp")).post("/mcp", toolCall("delete_all"), 200) // the default is that of 0.5.0
-	a.apply(strings.Replace(a.text, "    mcp:\n", "    require: [mcp]\n    mcp:\n      require_scope: true\n", 1))
+	byDefault := strings.Replace(a.text, "    mcp:\n", "    require: [mcp]\n    mcp:\n", 1)
+	a.apply(strings.Replace(byDefault, "    mcp:\n", "    mcp:\n      require_scope: false\n", 1))
+	a.as(withScope("scope", "mcp")).post("/mcp", toolCall("delete_all"), 200)
+	a.apply(byDefault)
 
 	for _, c := range []struct {
 		claims         issuer.Claims

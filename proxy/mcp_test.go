@@ -139,6 +139,13 @@ func (a *agent) as(c issuer.Claims) *agent {
 	return a
 }
 
+// granting adds a permission to the claims, which the user has granted to the client.
+func granting(permission string, c issuer.Claims) issuer.Claims {
+	c.Permissions = []string{permission}
+	c.Extra = map[string]any{"scope": permission}
+	return c
+}
+
 func rpc(method, params string) string {
 	return fmt.Sprintf(`{"jsonrpc":"2.0","id":7,"method":%q,"params":%s}`, method, params)
 }
@@ -321,7 +328,7 @@ func TestMCPChecksTheRightsOfEachMessage(t *testing.T) {
 	if n := a.server.requests.Load(); n != 0 {
 		t.Errorf("%d messages have reached the server", n)
 	}
-	a.as(issuer.Claims{Tenant: "globex", Permissions: []string{"items:delete"}})
+	a.as(granting("items:delete", issuer.Claims{Tenant: "globex"}))
 	for _, message := range []string{toolCall("delete_all"), rpc("prompts/get", `{"name":"secret"}`)} {
 		hasText(t, a.post("/mcp", message, 200).body, "structuredContent")
 	}
@@ -352,7 +359,7 @@ func TestMCPListsHaveOnlyWhatTheCallerMayUse(t *testing.T) {
 			t.Errorf("%s: %s, want an error for the request", query, got)
 		}
 	}
-	a.as(issuer.Claims{Tenant: "acme", Tier: "pro", Permissions: []string{"items:delete"}})
+	a.as(granting("items:delete", issuer.Claims{Tenant: "acme", Tier: "pro"}))
 	hasText(t, a.post("/mcp", list, 200).body, `[{"name":"search"},{"name":"export"},{"name":"delete_all"},{"name":"share"}]`)
 }
 
@@ -505,7 +512,7 @@ func TestATokenOpensOnlyTheRoutesOfItsAudience(t *testing.T) {
 		"https://mcp.example":                          {401, 200},
 		"https://mcp.example https://api.acme.example": {200, 200},
 	} {
-		a.as(issuer.Claims{Tenant: "acme", Audience: strings.Fields(audiences), Permissions: []string{"mcp"}})
+		a.as(granting("mcp", issuer.Claims{Tenant: "acme", Audience: strings.Fields(audiences)}))
 		for range 2 { // the second time from the cache
 			a.post("/api/items", ping, want[0])
 			a.post("/own/mcp", ping, want[1])
@@ -516,7 +523,7 @@ func TestATokenOpensOnlyTheRoutesOfItsAudience(t *testing.T) {
 	a.apply(a.text + `  - {path: /own/mcp, service: app, tenants: [globex], mcp: {audience: "https://globex.example"}}` + "\n")
 	for tenant, own := range map[string]string{"acme": "https://mcp.example", "globex": "https://globex.example"} {
 		for _, audience := range []string{"https://mcp.example", "https://globex.example"} {
-			a.as(issuer.Claims{Tenant: tenant, Audience: []string{audience}, Permissions: []string{"mcp"}})
+			a.as(granting("mcp", issuer.Claims{Tenant: tenant, Audience: []string{audience}}))
 			a.post("/own/mcp", ping, map[bool]int{true: 200, false: 401}[audience == own])
 		}
 	}

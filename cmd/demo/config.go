@@ -82,7 +82,7 @@ routes:
     service: echo
     mcp:
       audience: [https://api.sluice.example, "{{.Gateway}}/mcp"]    # the first lets the API's tokens in, too
-      require_scope: false                  # the demo's tokens have no scope; with Auth0, write true
+      require_scope: false                  # the demo's tokens have no scope; with Auth0, remove this
       tools:
         search:     {cost: 1}
         export:     {cost: 20, tiers: [premium, enterprise], limit: {requests: 10, per: day}}

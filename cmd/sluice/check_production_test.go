@@ -238,8 +238,8 @@ services: {tools: {upstreams: ["http://127.0.0.1:8000"]}}
 routes: [{path: /mcp, service: tools, mcp: {tools: {"delete_*": {require: [items:delete]}}}}]`)
 	before, _ := checkProduction(t, file)
 	addLines(t, file, before)
-	if after, code := checkProduction(t, file); code != 0 || len(after.Problems) != 2 {
-		t.Errorf("exit code %d and %+v, want 0 and two warnings", code, after)
+	if after, code := checkProduction(t, file); code != 0 || len(after.Problems) != 1 {
+		t.Errorf("exit code %d and %+v, want 0 and one warning", code, after)
 	}
 }
 
