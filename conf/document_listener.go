@@ -14,7 +14,9 @@ type Listener struct {
 	TrustedProxies []Prefix `yaml:"trusted_proxies"`
 
 	// The forwarding headers that your trusted proxies set. sluice ignores the others, because a client could have
-	// forged them. Absent: the first four, with X-Forwarded-For preferred to Forwarded.
+	// forged them. The host comes only from a header that is named here. So a file that routes by host needs this list
+	// beside trusted_proxies, except with proxy_protocol. Absent: X-Forwarded-For, X-Forwarded-Proto, and Forwarded
+	// without its host if there is no X-Forwarded-For.
 	TrustedHeaders []string `yaml:"trusted_headers" enum:"X-Forwarded-For|X-Forwarded-Proto|X-Forwarded-Host|Forwarded|X-Real-IP|X-Client-IP|True-Client-IP|CF-Connecting-IP|Fastly-Client-IP|Fly-Client-IP|DO-Connecting-IP|X-Azure-SocketIP|X-Envoy-External-Address|CloudFront-Viewer-Address|CloudFront-Forwarded-Proto|X-Forwarded-Scheme|X-Forwarded-Ssl|Front-End-Https"`
 
 	// Number of addresses at the end of X-Forwarded-For that belong to your own proxies, whatever their values. Use 1

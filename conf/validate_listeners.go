@@ -2,6 +2,7 @@ package conf
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 )
 
@@ -34,7 +35,7 @@ func (v *validator) listeners() {
 				"nobody is trusted to send a PROXY header")
 		}
 		v.trustedProxies(path+".trusted_proxies", l.TrustedProxies)
-		v.passedThrough(path, l)
+		v.unnamedHeaders(path, l)
 		if l.TrustedHops > 0 && len(l.TrustedProxies) == 0 && !v.broken(path+".trusted_proxies") {
 			v.errorf(path+".trusted_hops", "name the nearest proxy in trusted_proxies",
 				"nobody is trusted to send X-Forwarded-For")
@@ -53,17 +54,53 @@ func (v *validator) trustedProxies(path string, networks []Prefix) {
 	}
 }
 
-// passedThrough warns when a listener may trust headers that no proxy could write: a load balancer that passes TLS
-// through cannot. One that terminates TLS and encrypts again looks the same here, unless the file names its headers.
-func (v *validator) passedThrough(path string, l *Listener) {
-	proxyWritesHeaders := len(l.TrustedHeaders) > 0 || l.TrustedHops > 0
-	if l.TLS == nil || len(l.TrustedProxies) == 0 || l.ProxyProtocol || proxyWritesHeaders {
+// unnamedHeaders checks a listener that trusts the forwarding headers of proxies, and does not say which they write.
+func (v *validator) unnamedHeaders(path string, l *Listener) {
+	isNamed := len(l.TrustedHeaders) > 0 || v.broken(path+".trusted_headers")
+	usesProxyProtocol := l.ProxyProtocol || v.broken(path+".proxy_protocol")
+	if len(l.TrustedProxies) == 0 || isNamed || usesProxyProtocol {
 		return
 	}
-	v.warnf(path+".trusted_proxies",
-		"add proxy_protocol: true, here and in the load balancer; "+
-			"only if it terminates TLS, name the headers that it writes in trusted_headers instead",
-		"if the load balancer passes TLS through, any client can forge its address with X-Forwarded-For")
+	at := path + ".trusted_proxies"
+	if setting := v.doc.dependsOnHost(); setting != "" {
+		// Behind a proxy that rewrites Host, all requests would go to the routes without a host, which may be laxer.
+		v.errorf(at,
+			"add trusted_headers: [X-Forwarded-For, X-Forwarded-Proto] if the proxy passes Host on, or "+
+				"trusted_headers: [X-Forwarded-For, X-Forwarded-Proto, X-Forwarded-Host] if it sets X-Forwarded-Host "+
+				"itself; a TCP load balancer needs proxy_protocol: true instead",
+			"%s depends on the host, but the listener does not say which headers its proxies write", setting)
+		return
+	}
+	// A load balancer that passes TLS through cannot write headers. One that terminates TLS and encrypts again looks
+	// the same here, unless the file counts its hops.
+	if l.TLS != nil && l.TrustedHops == 0 {
+		v.warnf(at,
+			"add proxy_protocol: true, here and in the load balancer; "+
+				"only if it terminates TLS, name the headers that it writes in trusted_headers instead",
+			"if the load balancer passes TLS through, any client can forge its address with X-Forwarded-For")
+	}
+}
+
+// dependsOnHost returns the path of a setting by which a request's host chooses its route or its tenant, or "".
+func (d *Document) dependsOnHost() string {
+	isName := func(host string) bool { return CanonicalHost(host) != "" }
+	for i := range d.Routes {
+		if rt := &d.Routes[i]; !rt.SelfService && slices.ContainsFunc(rt.Hosts, isName) {
+			return indexPath("routes", i)
+		}
+	}
+	if s := d.SelfService; s != nil && (s.Domains != nil || slices.ContainsFunc(s.Hosts, isName)) {
+		return "self_service"
+	}
+	for i := range d.Listeners {
+		if t := d.Listeners[i].TLS; t != nil && t.ACME != nil {
+			return indexPath("listeners", i) + ".tls.acme"
+		}
+	}
+	if d.Kubernetes != nil {
+		return "kubernetes"
+	}
+	return ""
 }
 
 func (v *validator) listenerTLS(path string, t *TLS) {

@@ -13,7 +13,7 @@ import (
 
 // shop has a route of each kind. Nothing listens at its addresses.
 const shop = `
-listeners: [{address: ":8080", redirect: https}, {address: ":8081", trusted_proxies: [10.0.0.2]}]
+listeners: [{address: ":8080", redirect: https}, {address: ":8081", trusted_proxies: [10.0.0.2], trusted_headers: [X-Forwarded-For, X-Forwarded-Proto]}]
 waf: {mode: "off", bans: [{target: "tenant=acme", reason: unpaid, until: "2999-01-01T00:00:00Z"}]}
 auth:
   api_keys: {}

@@ -77,7 +77,8 @@ func TestWhatTheServiceSeesWouldHaveMatchedTheSameRoute(t *testing.T) {
 			}
 		}
 	})
-	g := newFixture(t, service, markedRoutes, "trusted_proxies: [127.0.0.1]")
+	g := newFixture(t, service, markedRoutes, "trusted_proxies: [127.0.0.1]",
+		"trusted_headers: [X-Forwarded-For, X-Forwarded-Host, Forwarded]")
 	const seed, requests = 7, 1500
 	rnd := rand.New(rand.NewPCG(seed, 0))
 	pick := func(from ...string) string { return from[rnd.IntN(len(from))] }

@@ -73,8 +73,20 @@ routes: [{path: /public/*, service: app, auth: none, set_headers: {X-Zone: inner
 	}
 }
 
+// Most load balancers pass on these headers as the client wrote them.
+func TestAClientBehindATrustedProxyDoesNotChooseTheHost(t *testing.T) {
+	g := newFixture(t, http.HandlerFunc(seen), apiRoutes, "trusted_proxies: [127.0.0.1]")
+	for _, forged := range []string{"X-Forwarded-Host: evil.example", "Forwarded: for=192.0.2.1;host=evil.example"} {
+		h := g.get("/public/x", "Host: api.example", forged).seen(t)
+		if h.Get("X-Forwarded-Host") != "api.example" || strings.Contains(h.Get("Forwarded"), "evil") {
+			t.Errorf("%s: the service gets %v, want only the host api.example", forged, h)
+		}
+	}
+}
+
 func TestTrustedProxyIsBelieved(t *testing.T) {
-	g := newFixture(t, http.HandlerFunc(seen), apiRoutes, "trusted_proxies: [127.0.0.0/8, 10.0.0.0/8]")
+	g := newFixture(t, http.HandlerFunc(seen), apiRoutes, "trusted_proxies: [127.0.0.0/8, 10.0.0.0/8]",
+		"trusted_headers: [X-Forwarded-For, X-Forwarded-Proto, X-Forwarded-Host]")
 	h := g.get("/public/x", "X-Forwarded-For: 6.6.6.6, 203.0.113.9, 10.1.2.3", "X-Forwarded-Proto: https", "X-Forwarded-Host: api.example").seen(t)
 	for name, want := range map[string]string{
 		"X-Forwarded-For":   "6.6.6.6, 203.0.113.9, 10.1.2.3, 127.0.0.1",

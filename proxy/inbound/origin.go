@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/netip"
 
-	"sluice/internal/netset"
 	"sluice/proxy/wire/connlimit"
 	"sluice/proxy/wire/h1"
 )
@@ -36,7 +35,8 @@ func ParsePeer(remoteAddr string) netip.Addr {
 // client. Anything before that may be the client's own invention (RFC 7239 §8.1).
 //
 // Only the headers that the trusted proxies write themselves are read, because a proxy passes all others on
-// unchanged. If the configuration does not name them, Forwarded is ignored when there is an X-Forwarded-For.
+// unchanged. If the configuration does not name them, Forwarded is ignored when there is an X-Forwarded-For, and no
+// header changes the host.
 func resolveOrigin(r *http.Request, peer netip.Addr, trust *Trust) Origin {
 	o := Origin{Peer: peer, Client: peer, Scheme: "http", Host: r.Host}
 	if r.TLS != nil || (trust.proxyProtocol && cameByTLS(r)) {
@@ -48,7 +48,7 @@ func resolveOrigin(r *http.Request, peer netip.Addr, trust *Trust) Origin {
 	o.Trusted = true
 	list := r.Header["X-Forwarded-For"]
 	if trust.forwarded && (trust.declared || len(list) == 0) {
-		o.readForwarded(r.Header["Forwarded"], trust.networks)
+		o.readForwarded(r.Header["Forwarded"], trust)
 	}
 	passed := 0
 	if trust.forwardedFor && len(list) > 0 {
@@ -121,14 +121,14 @@ func outermostScheme(list []string, passed int) (scheme string) {
 
 // readForwarded takes client, scheme and host from the elements of Forwarded (RFC 7239 §4). It reads from the
 // nearest to the farthest element that a trusted proxy has written, because that proxy saw the client itself.
-func (o *Origin) readForwarded(list []string, trusted netset.Set) {
+func (o *Origin) readForwarded(list []string, trust *Trust) {
 	for element := range fromLast(list) {
 		hop, ok := parseForwarded(element)
 		if !ok {
 			return
 		}
 		o.Scheme = cmp.Or(webScheme(hop.proto), o.Scheme)
-		if h1.ValidHost(hop.host) {
+		if trust.declared && h1.ValidHost(hop.host) {
 			o.Host = hop.host
 		}
 		addr, ok := parseHop(hop.node)
@@ -136,7 +136,7 @@ func (o *Origin) readForwarded(list []string, trusted netset.Set) {
 			return // unknown, or an obfuscated identifier
 		}
 		o.Client = addr
-		if !trusted.Contains(addr) {
+		if !trust.networks.Contains(addr) {
 			return
 		}
 	}

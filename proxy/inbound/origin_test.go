@@ -22,7 +22,9 @@ func TestTheClientIsFoundBehindTrustedProxies(t *testing.T) {
 		client, scheme, host string
 	}{
 		{"nothing", nil, nil, "10.0.0.1", "http", "sent"},
-		{"X-Forwarded-*", nil, http.Header{xff: {"6.6.6.6, 192.0.2.1, 10.0.0.2"}, xfp: {"https"}, xfh: {"a.test"}}, "192.0.2.1", "https", "a.test"},
+		{"X-Forwarded-*", nil, http.Header{xff: {"6.6.6.6, 192.0.2.1, 10.0.0.2"}, xfp: {"https"}, xfh: {"evil.test"}}, "192.0.2.1", "https", "sent"},
+		{"and their host is named", []string{xff, xfp, xfh}, http.Header{xff: {"192.0.2.1"}, xfp: {"https"}, xfh: {"evil.test, a.test"}}, "192.0.2.1", "https", "a.test"},
+		{"which names no other header's", []string{xfh}, http.Header{fwd: {"host=evil.test"}}, "10.0.0.1", "http", "sent"},
 		{"several lines", nil, http.Header{xff: {"192.0.2.1", "10.0.0.3, 10.0.0.2"}}, "192.0.2.1", "http", "sent"},
 		{"ports, as Azure has them", nil, http.Header{xff: {"192.0.2.1:4711"}}, "192.0.2.1", "http", "sent"},
 		{"IPv6 with port", nil, http.Header{xff: {"[2001:db8::1]:4711"}}, "2001:db8::1", "http", "sent"},
@@ -32,20 +34,20 @@ func TestTheClientIsFoundBehindTrustedProxies(t *testing.T) {
 		{"a WebSocket", nil, http.Header{xfp: {"wss"}}, "10.0.0.1", "https", "sent"},
 		{"capitals", nil, http.Header{xfp: {"HTTPS"}}, "10.0.0.1", "https", "sent"},
 		{"no scheme", nil, http.Header{xfp: {"ftp"}}, "10.0.0.1", "http", "sent"},
-		{"no host", nil, http.Header{xfh: {`a";for=6.6.6.6`}}, "10.0.0.1", "http", "sent"},
+		{"no host", []string{xfh}, http.Header{xfh: {`a";for=6.6.6.6`}}, "10.0.0.1", "http", "sent"},
 
 		// RFC 7239 §4 and §7.4.
-		{"Forwarded", nil, http.Header{fwd: {`for=192.0.2.60;proto=https;by=203.0.113.43;host=a.test`}}, "192.0.2.60", "https", "a.test"},
-		{"its capitals and quotes", nil, http.Header{fwd: {`For="[2001:db8:cafe::17]:4711"; Proto="https" ;HOST="a.test:8443"`}}, "2001:db8:cafe::17", "https", "a.test:8443"},
+		{"Forwarded", nil, http.Header{fwd: {`for=192.0.2.60;proto=https;by=203.0.113.43;host=evil.test`}}, "192.0.2.60", "https", "sent"},
+		{"its capitals and quotes", []string{fwd}, http.Header{fwd: {`For="[2001:db8:cafe::17]:4711"; Proto="https" ;HOST="a.test:8443"`}}, "2001:db8:cafe::17", "https", "a.test:8443"},
 		{
-			"the proxy that saw the client counts", nil,
+			"the proxy that saw the client counts", []string{fwd},
 			http.Header{fwd: {`for=6.6.6.6;host=evil.test, for=192.0.2.1;host=a.test;proto=https`, `for=10.0.0.2;host=inner;proto=http`}},
 			"192.0.2.1", "https", "a.test",
 		},
 		{"an unknown client", nil, http.Header{fwd: {`for=6.6.6.6;proto=http, for=unknown;proto=https`}}, "10.0.0.1", "https", "sent"},
-		{"a comma in quotes", nil, http.Header{fwd: {`for=192.0.2.1;host="a, for=6.6.6.6"`}}, "192.0.2.1", "http", "sent"},
-		{"a quote of the client's", nil, http.Header{fwd: {`for=6.6.6.6;host="x, for=192.0.2.1`}}, "192.0.2.1", "http", "sent"},
-		{"a quote that the proxy has let in", nil, http.Header{fwd: {`for=6.6.6.6;a=b, for=192.0.2.1;host="a""`}}, "10.0.0.1", "http", "sent"},
+		{"a comma in quotes", []string{fwd}, http.Header{fwd: {`for=192.0.2.1;host="a, for=6.6.6.6"`}}, "192.0.2.1", "http", "sent"},
+		{"a quote of the client's", []string{fwd}, http.Header{fwd: {`for=6.6.6.6;host="x, for=192.0.2.1`}}, "192.0.2.1", "http", "sent"},
+		{"a quote that the proxy has let in", []string{fwd}, http.Header{fwd: {`for=6.6.6.6;a=b, for=192.0.2.1;host="a""`}}, "10.0.0.1", "http", "sent"},
 
 		{"both, and the configuration does not say", nil, http.Header{xff: {"192.0.2.1"}, fwd: {"for=6.6.6.6;proto=https;host=evil.test"}}, "192.0.2.1", "http", "sent"},
 		{"a proxy that writes Forwarded", []string{fwd}, http.Header{xff: {"6.6.6.6"}, xfp: {"http"}, xfh: {"evil.test"}, fwd: {"for=192.0.2.1;proto=https;host=a.test"}}, "192.0.2.1", "https", "a.test"},
@@ -124,14 +126,15 @@ func TestTheHabitsOfLoadBalancers(t *testing.T) {
 func TestAHeaderCountsOnlyWhereItIsNamed(t *testing.T) {
 	field, _ := reflect.TypeFor[conf.Listener]().FieldByName("TrustedHeaders")
 	peer := netip.MustParseAddr("10.0.0.1")
-	for i, name := range strings.Split(field.Tag.Get("enum"), "|") {
+	for name := range strings.SplitSeq(field.Tag.Get("enum"), "|") {
 		counts := func(written ...string) bool {
 			return slices.ContainsFunc([]string{"192.0.2.1:80", "https", "for=192.0.2.1"}, func(value string) bool {
 				o := resolveOrigin(&http.Request{Header: http.Header{http.CanonicalHeaderKey(name): {value}}}, peer, trusting(written, 0))
 				return o.Client != peer || o.Scheme != "http" || o.Host != ""
 			})
 		}
-		if usual := i < 4; !counts(name) || counts() != usual {
+		usual := slices.Contains([]string{"X-Forwarded-For", "X-Forwarded-Proto", "Forwarded"}, name)
+		if !counts(name) || counts() != usual {
 			t.Errorf("%s counts where it is named: %v; by default: %v", name, counts(name), counts())
 		}
 	}

@@ -55,7 +55,7 @@ func CompileTrust(l *conf.Listener) Trust {
 		networks: netset.New(conf.NetPrefixes(l.TrustedProxies)), hops: l.TrustedHops, declared: len(names) > 0,
 		proxyProtocol: l.ProxyProtocol,
 		forwardedFor:  usual("X-Forwarded-For"), forwardedProto: usual("X-Forwarded-Proto"),
-		forwardedHost: usual("X-Forwarded-Host"), forwarded: usual("Forwarded"),
+		forwardedHost: slices.Contains(names, "X-Forwarded-Host"), forwarded: usual("Forwarded"),
 		addressHeaders: named(addressHeaders), schemeHeaders: named(schemeHeaders),
 	}
 }

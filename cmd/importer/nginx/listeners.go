@@ -107,6 +107,9 @@ func (m *migration) trusted(s *scope, scheme *crossplane.Directive, l *conf.List
 	}
 	header := cmp.Or(s.value(m, "real_ip_header"), "X-Real-IP")
 	if header == "proxy_protocol" {
+		if !l.ProxyProtocol { // on this port, nginx takes the address from no header
+			l.TrustedHeaders = []string{"X-Forwarded-Proto"}
+		}
 		return nil
 	}
 	i := slices.IndexFunc(addressHeaders, func(name string) bool { return strings.EqualFold(name, header) })

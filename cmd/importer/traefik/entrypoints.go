@@ -298,6 +298,10 @@ func (m *migration) listeners() {
 				e.Value.TrustedProxies = append(e.Value.TrustedProxies, prefix)
 			}
 		}
+		if len(e.Value.TrustedProxies) > 0 {
+			// Traefik chooses a router by Host, whatever X-Forwarded-Host says.
+			e.Value.TrustedHeaders = []string{"X-Forwarded-For", "X-Forwarded-Proto"}
+		}
 		m.draft.Listeners = append(m.draft.Listeners, e)
 	}
 }

@@ -25,7 +25,8 @@ import (
 // In this configuration, all that customers must not see has the word hidden in its name.
 const selfServiceConfig = `
 node: {name: hidden-{{.Name}}, data_dir: "{{.Dir}}/data", drain_timeout: 1s}
-listeners: [{address: "{{.Listen}}", trusted_proxies: [127.0.0.1/32]}]
+listeners:
+  - {address: "{{.Listen}}", trusted_proxies: [127.0.0.1/32], trusted_headers: [X-Forwarded-For, X-Forwarded-Proto]}
 admin: {address: "{{.Admin}}", token: the-operator-of-this-test}
 store: {url: "{{if .Database}}{{.Database}}{{else}}sqlite://{{.Shared}}/sluice.db{{end}}"}
 {{if .Peers}}cluster: {bind: "{{.Gossip}}", join: ["{{.Seed}}"], secret: "{{.Secret}}"}{{end}}
