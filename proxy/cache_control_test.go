@@ -17,7 +17,7 @@ func wantCacheControl(t *testing.T, g *fixture, want, path string, headers ...st
 	}
 }
 
-func TestCredentialsThatCachesDoNotKnowMakeAResponsePrivate(t *testing.T) {
+func TestEveryCredentialMakesAResponsePrivate(t *testing.T) {
 	g, key := withKeys(t, seen, credentialRoutes+"  - {path: /fixed, auth: required, respond: {text: prices}}\n")
 	bearer := g.token(issuer.Claims{Tenant: "acme"})
 	token := strings.TrimPrefix(bearer, "Bearer ")
@@ -28,9 +28,12 @@ func TestCredentialsThatCachesDoNotKnowMakeAResponsePrivate(t *testing.T) {
 	wantCacheControl(t, g, "private", "/fixed", "X-API-Key: "+key)
 	wantCacheControl(t, g, "private", "/page/x?t="+token)
 	wantCacheControl(t, g, "private", "/page/x", "Cookie: access_token="+token)
+	wantCacheControl(t, g, "private", "/api/x", "Authorization: "+bearer)
+	wantCacheControl(t, g, "private", "/maybe/x", "Authorization: "+bearer)
+	wantCacheControl(t, g, "private", "/fixed", "Authorization: "+bearer)
+	wantCacheControl(t, g, "private", "/api/x", "Authorization: Bearer "+key)
 
-	wantCacheControl(t, g, "", "/api/x", "Authorization: "+bearer)
-	wantCacheControl(t, g, "", "/api/x", "Authorization: Bearer "+key)
+	wantCacheControl(t, g, "", "/public/x", "Authorization: "+bearer)
 	wantCacheControl(t, g, "", "/maybe/x")
 	wantCacheControl(t, g, "", "/public/x", "X-API-Key: "+key)
 }
@@ -39,7 +42,8 @@ func TestAnAuthorizerMakesAResponsePrivate(t *testing.T) {
 	for _, settings := range []string{namesAll, "copy_headers: [Remote-User]"} {
 		g := newAsking(t, settings, "")
 		wantCacheControl(t, g.fixture, "private", "/x", "Cookie: sid=1", "X-Answer: X-Tenant-ID=acme")
-		wantCacheControl(t, g.fixture, "", "/x", "Authorization: "+basic("ada:secret"), "X-Answer: X-Tenant-ID=acme")
+		wantCacheControl(t, g.fixture, "private", "/x",
+			"Authorization: "+basic("ada:secret"), "X-Answer: X-Tenant-ID=acme")
 	}
 }
 
@@ -51,6 +55,7 @@ routes:
   - {path: /shared/*, service: app, response: {headers: {set: {Cache-Control: public}}}}
 `
 	g, key := withKeys(t, service, routes)
+	token := "Authorization: " + g.token(issuer.Claims{Tenant: "acme"})
 	for ofService, want := range map[string]string{
 		"max-age=60":           "max-age=60, private",
 		"no-cache":             "no-cache, private",
@@ -61,6 +66,7 @@ routes:
 		"private":              "private",
 	} {
 		wantCacheControl(t, g, want, "/api/x", "X-API-Key: "+key, "X-Wanted: "+ofService)
+		wantCacheControl(t, g, want, "/api/x", token, "X-Wanted: "+ofService)
 	}
 	wantCacheControl(t, g, "public", "/shared/x", "X-API-Key: "+key)
 
@@ -69,5 +75,6 @@ routes:
 	} {
 		g, key := withKeys(t, service, routes+"headers: {set: {Cache-Control: '"+forAll+"'}}\n")
 		wantCacheControl(t, g, want, "/api/x", "X-API-Key: "+key)
+		wantCacheControl(t, g, want, "/api/x", "Authorization: "+g.token(issuer.Claims{Tenant: "acme"}))
 	}
 }

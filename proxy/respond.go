@@ -107,12 +107,9 @@ func (req *request) setConfiguredHeaders(h http.Header) {
 	}
 }
 
-// isPrivate reports whether the response may depend on a credential that a shared cache does not recognise. An
-// authorizer or a rule may take any part of the request for one.
-func (req *request) isPrivate() bool {
-	dependsOnCaller := !req.caller.Identity.Anonymous() || req.decision != nil
-	return dependsOnCaller && !req.caller.UsesAuthorization()
-}
+// isPrivate reports whether the response may depend on a credential. An authorizer or a rule may take any part of the
+// request for one.
+func (req *request) isPrivate() bool { return !req.caller.Identity.Anonymous() || req.decision != nil }
 
 // compress decides whether the response is compressed. length is that of its body, or -1.
 func (req *request) compress(status int, length int64) {

@@ -461,25 +461,3 @@ func TestWhichRequestsMayHaveACredential(t *testing.T) {
 		}
 	}
 }
-
-// Shared caches know that a response to Authorization is private (RFC 9111 §3.5), but not one to other credentials.
-func TestWhichRequestsUseAuthorization(t *testing.T) {
-	s := newSite(t)
-	token := s.token(issuer.Claims{})
-	const basic = "Authorization: Basic YTpi"
-	for i, c := range []struct {
-		target, field, second string
-		want                  bool
-	}{
-		{"/items/1", bearer(token), "", true},
-		{"/optional", "", "", false},
-		{"/items/1", basic, "X-API-Key: " + s.setKey(store.Key{}, ""), false},
-		{"/events?t=" + token, basic, "", false},
-		{"/shop", basic, s.logIn("/oauth2"), false},
-	} {
-		x := s.open(c.target, c.field, c.second)
-		if outcome := s.outcome(x); x.UsesAuthorization() != c.want {
-			t.Errorf("row %d, of %s: %v, want %v", i, outcome, !c.want, c.want)
-		}
-	}
-}

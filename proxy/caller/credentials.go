@@ -132,11 +132,6 @@ func (x *Identification) HadCredential() bool {
 		len(x.head.Field(x.rules.keyHeader)) > 0
 }
 
-// UsesAuthorization reports whether the client has sent Authorization, and no credential elsewhere counts in its place.
-func (x *Identification) UsesAuthorization() bool {
-	return x.inAuthorization && x.location == auth.LocationNone && !x.HasSession()
-}
-
 // HadGenuineToken reports whether the route of a finished request has looked at a token that a trusted issuer has
 // signed, whether or not it has accepted it.
 func (x *Identification) HadGenuineToken() bool {

@@ -37,9 +37,8 @@ type Identification struct {
 	cookies     []string           // the Cookie field with the gateway's own cookies; nil: it had none
 	route       *Route             // that has accepted the request; nil: none yet
 
-	inAuthorization bool // the client has sent Authorization, and not the field for API keys
-	hasStrayKey     bool // Credential is only text in the form of an API key, in a field such as Referer
-	signed          bool // a trusted issuer has signed the token, which may be wrong in other ways
+	hasStrayKey bool // Credential is only text in the form of an API key, in a field such as Referer
+	signed      bool // a trusted issuer has signed the token, which may be wrong in other ways
 
 	loginStorage *weblogin.State
 	assumed      *conf.TestCaller // of a dry run; nil: the request is real
@@ -56,7 +55,6 @@ func (x *Identification) Open(rules *Rules, head *inbound.Head, match *router.Ma
 // the credential is wrong; Accept then rejects the request, unless its route ignores credentials.
 func (x *Identification) Authenticate() bool {
 	x.failure = nil
-	x.inAuthorization = x.head.Field("Authorization") != nil && x.head.Field(x.rules.keyHeader) == nil
 	if x.rules.wantsIdentity(x.match.Candidates()) {
 		x.Identity, x.failure = x.verify()
 	}

@@ -11,8 +11,8 @@ import (
 // onlyPrivate is shared by all responses; nobody may change it.
 var onlyPrivate = []string{"private"}
 
-// MarkPrivate keeps shared caches from storing a response, unless its service or route allows that. By themselves they
-// spare only the responses to requests with Authorization (RFC 9111 §3.5).
+// MarkPrivate keeps shared caches from storing a response, unless its service or route allows that. They should spare
+// the responses to requests with Authorization by themselves (RFC 9111 §3.5), but some do not, such as that of nginx.
 //
 // isDefault says that the field is the one for all responses. That cannot make a caller's data public.
 func MarkPrivate(h http.Header, isDefault bool) {
