@@ -12,7 +12,7 @@ import (
 type SideEffects struct {
 	openings     []opening
 	incomplete   bool     // there may be further openings
-	tenantHeader string   // the name before the first edit that has changed it
+	tenantHeader string   // the first name other than X-Tenant-ID that an edit may have changed
 	shownHeader  string   // the same as the file wrote it
 	listeners    []string // the addresses of those that needed no client certificate
 	lockouts     []lockout
@@ -46,7 +46,8 @@ func (e SideEffects) With(before, after *Document) SideEffects {
 	openings = append(openings, e.openings...)
 	e.incomplete = e.incomplete || !complete || len(openings) > maxMoves
 	e.openings = openings[:min(len(openings), maxMoves)]
-	if e.tenantHeader == "" {
+	neverPasses := strings.EqualFold(before.Auth.TenantHeader.Name, "X-Tenant-ID")
+	if e.tenantHeader == "" && !neverPasses {
 		e.tenantHeader = before.Auth.TenantHeader.Name
 		e.shownHeader = cmp.Or(before.written[tenantHeaderPath], e.tenantHeader)
 	}

@@ -86,14 +86,16 @@ func TestARenamedTenantHeaderIsNamedWhileItPasses(t *testing.T) {
 	file := func(name, routes string) string {
 		return strings.Replace(fileWithRoutes(routes), "auth: {", "auth: {tenant_header: {name: "+name+"}, ", 1)
 	}
-	first := fileWithRoutes("/*")
-	checkSideEffects(t, "own X-Tenant-ID now reaches", first, file("X-Org", "/*"), file("X-Org", "/a"))
-	checkSideEffects(t, "", first, file("X-Org", `/*, set_headers: {X-Tenant-ID: ""}`))
-	const remedy = `request: {headers: {set: {X-Tenant-ID: "{tenant}"}}}`
-	checkSideEffects(t, remedy, first, file("X-Org", "/*, request: {headers: {add: {X-Tenant-ID: a}}}"))
+	first := file("X-Team", "/*")
+	checkSideEffects(t, "own X-Team now reaches", first, file("X-Org", "/*"), file("X-Org", "/a"))
+	checkSideEffects(t, "own X-Team now reaches", fileWithRoutes("/*"), first, fileWithRoutes("/*"))
+	checkSideEffects(t, "", first, file("X-Org", `/*, set_headers: {X-Team: ""}`))
+	const remedy = `request: {headers: {set: {X-Team: "{tenant}"}}}`
+	checkSideEffects(t, remedy, first, file("X-Org", "/*, request: {headers: {add: {X-Team: a}}}"))
 	checkSideEffects(t, "", first, file("X-Org", "/*, "+remedy))
-	checkSideEffects(t, "", first, file("X-Org", "/*, auth: none, request: {headers: {remove: [x-tenant-id]}}"))
-	checkSideEffects(t, "", first, file("x-tenant-id", "/*"))
+	checkSideEffects(t, "", first, file("X-Org", "/*, auth: none, request: {headers: {remove: [x-team]}}"))
+	checkSideEffects(t, "", first, file("x-team", "/*"))
+	checkSideEffects(t, "", fileWithRoutes("/*"), first) // no client's X-Tenant-ID passes
 }
 
 func TestANewClientCASaysWhomItLocksOut(t *testing.T) {

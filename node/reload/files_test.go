@@ -105,8 +105,10 @@ func TestAnIPListWithoutAnAddressIsRejected(t *testing.T) {
 
 func TestAnEditOfFilesKeepsTheReportAndTheWarnings(t *testing.T) {
 	r, _, list := withList(t)
-	save(t, r.o.File, withRules+"auth: {tenant_header: {name: X-Org}}")
-	r.reload(false)
+	for _, name := range []string{"X-Team", "X-Org"} {
+		save(t, r.o.File, withRules+"auth: {tenant_header: {name: "+name+"}}")
+		r.reload(false)
+	}
 	for _, c := range []struct{ list, first string }{{"10.0.0.2", "auth"}, {"10.0.0.3", "waf"}} {
 		save(t, list, c.list)
 		result, ok := r.Reload(t.Context())

@@ -121,8 +121,8 @@ func (d *Decision) Fields(yield func(name string, values []string) bool) {
 	}
 }
 
-// Hides reports whether the service does not get a field from the client: because the gateway writes it, because it
-// would choose the path, or because Connection makes it a field for one hop. Authorizers and rules do not see such
+// Hides reports whether the service does not get a field from the client: because the gateway writes it, because only
+// operators may set it, or because Connection makes it a field for one hop. Authorizers and rules do not see such
 // fields either.
 func (d *Decision) Hides(name string) bool {
 	if d.route.own.Has(name) {
@@ -131,7 +131,7 @@ func (d *Decision) Hides(name string) bool {
 	if d.result != nil && d.result.Copied[name] != nil {
 		return false
 	}
-	return rewrite.PathFields.Has(name) || d.nominated.Has(name)
+	return rewrite.OperatorFields.Has(name) || d.nominated.Has(name)
 }
 
 // readConnection prepares Hides. The authorizer and the rule each need it, because the header can change between them.

@@ -34,9 +34,12 @@ func (r *Route) Writes(name string) bool { return r.written.Has(name) }
 // SetsTrace reports whether the route sets traceparent itself.
 func (r *Route) SetsTrace() bool { return r.setsTrace }
 
-// PathFields are the fields from which gunicorn takes the path of a request. Those of a client are dropped. Unlike
-// [conf.GatewayFields], they may come from any setting of an operator, and from an authorizer.
-var PathFields = fieldname.Patterns{"Script-Name", "Path-Info"}
+// OperatorFields are the fields that services trust, so those of a client are dropped. Unlike [conf.GatewayFields], they
+// may come from any setting of an operator, and from an authorizer.
+var OperatorFields = fieldname.Patterns{
+	"Script-Name", "Path-Info", // gunicorn takes the path of a request from them
+	"X-Tenant-Id", // some services still read it when the tenant header has another name
+}
 
 // Compiler compiles the routes of one configuration.
 type Compiler struct {
@@ -54,7 +57,7 @@ func NewCompiler(t *transform.Compiler, tenantHeader, keyHeader string) *Compile
 	if keyHeader != "" {
 		own = append(own, keyHeader) // keys are only for the gateway
 	}
-	ownSet := upstream.NewNameSet(slices.Concat(own, PathFields)...)
+	ownSet := upstream.NewNameSet(slices.Concat(own, OperatorFields)...)
 	return &Compiler{transform: t, tenantHeader: tenantHeader, own: own, ownSet: ownSet}
 }
 
@@ -100,5 +103,5 @@ func (c *Compiler) ownAnd(others []string) *upstream.NameSet {
 	if len(others) == 0 {
 		return c.ownSet
 	}
-	return upstream.NewNameSet(slices.Concat(c.own, PathFields, others)...)
+	return upstream.NewNameSet(slices.Concat(c.own, OperatorFields, others)...)
 }
