@@ -63,7 +63,7 @@ waf: {bans: [{target: "path=/files/secret/*", reason: private, until: 2999-01-01
 		}
 	}
 	for target, want := range map[string]int{
-		"/files/../admin/x": 401, "//admin/x": 401, "/%61dmin/x": 401, "/admin;a=b/x": 401, "/admin%2Fx": 401, "/admin%0A": 401,
+		"/files/../admin/x": 401, "//admin/x": 401, "/%61dmin/x": 401, "/admin;a=b/x": 401, "/admin%2Fx": 401, "/admin%0D": 401,
 		"/adm%09in/x": 401, "/users/me%1F": 401, "/files/a%00": 400, "/files/.%09./admin": 400, "/files/..;/admin": 400,
 	} {
 		if status, got := g.sendPath(target); status != want {
@@ -214,8 +214,8 @@ waf:
     - {target: "path=/api/shops/*/till", reason: private, until: 2999-01-01T00:00:00Z}
 `)
 	for target, want := range map[string]int{
-		"/orgs/%0A/billing%0a": 401, "/orgs/%01/bil%09ling": 401, "/orgs/%0A/logo%0A": 200,
-		"/teams/%0A/billing%0A": 403, "/teams/%0A/logo%0A": 200, "/shops/%0A/till%0A": 400,
+		"/orgs/%0A/billing%0d": 401, "/orgs/%01/bil%09ling": 401, "/orgs/%0A/logo%0D": 200,
+		"/teams/%0A/billing%0D": 403, "/teams/%0A/logo%0D": 200, "/shops/%0A/till%0D": 400,
 	} {
 		if status, got := g.sendPath(target); status != want {
 			t.Errorf("%s: status %d, want %d; the service got %q", target, status, want, got)
@@ -224,15 +224,36 @@ waf:
 	// A service that resolves nothing would take the dot for a name.
 	for target, want := range map[string]string{
 		"/api/api/repos/%0A/./keys":    "/api/repos/%0A/keys",
-		"/api/api/repos/%0A/./keys%0A": "/api/repos/%0A/keys%0A",
+		"/api/api/repos/%0A/./keys%0D": "/api/repos/%0A/keys%0D",
 		"/api/api/repos/x/./ke%09ys":   "/api/repos/x/ke%09ys",
-		"/shops/./till%0A":             "/shops/till%0A",
+		"/shops/./till%0D":             "/shops/till%0D",
 		"/shops/./%74ill":              "/shops/till",
 		"/api/api/shops/./till":        "/api/shops/till",
-		"/shops/./door%0A":             "/shops/./door%0A",
+		"/shops/./door%0D":             "/shops/./door%0D",
 	} {
 		if _, got := g.sendPath(target); got != want {
 			t.Errorf("%s: the service got %q, want %q", target, got, want)
+		}
+	}
+}
+
+// FastAPI runs the handler /{org}/billing of an application at /orgs for /orgs/billing%0A.
+func TestNoServiceGetsAPathThatEndsInALineFeed(t *testing.T) {
+	for _, encodedSlash := range []string{"same_route", "keep"} {
+		g := newFixture(t, http.HandlerFunc(seen), `
+routes:
+  - {path: /*, service: app, auth: none}
+  - {path: "/files/{name}/raw", service: app, auth: none, request: {path: "/raw/{path.name}"}}
+`, "encoded_slash: "+encodedSlash)
+		for target, want := range map[string]int{
+			"/orgs/billing%0A": 400, "/orgs/billing%0a": 400, "/orgs/billing%0A?a=1": 400, "/orgs/billing%0D%0A": 400,
+			"/%0A": 400, "/orgs%2Fbilling%0A": 400, "//orgs/./billing%0A": 400, "http://a/orgs/billing%0A": 400,
+			"/files/a%0A/raw": 400, "/files/a%0Ab/raw": 200,
+			"/orgs/a%0Ab": 200, "/orgs/billing%250A": 200, "/orgs/billing?a=%0A": 200,
+		} {
+			if status, got := g.sendPath(target); status != want {
+				t.Errorf("%s with %s: status %d, want %d; the service got %q", target, encodedSlash, status, want, got)
+			}
 		}
 	}
 }
@@ -309,7 +330,7 @@ routes:
 }
 
 // mixedPath has nearly as many readings as a path can have.
-const mixedPath = "/a%01b%09;p%2Fc%5Cd;q%5Ce%2Ff%3Bg/%01/;x%2F%09%5Ca;b%5Cc%2Fd%02%0A"
+const mixedPath = "/a%01b%09;p%2Fc%5Cd;q%5Ce%2Ff%3Bg/%01/;x%2F%09%5Ca;b%5Cc%2Fd%02%0D"
 
 // newOpenFixture has one open route, to a service that does not repeat the path.
 func newOpenFixture(t testing.TB) *fixture {
@@ -331,7 +352,7 @@ func TestOnlyALongPathWithManyReadingsIsTooLong(t *testing.T) {
 		{60 << 10, mixedPath, 414},
 		{16 << 10, "one%0Aand%2For%20two%3B%20three", 200},
 		{60 << 10, "a%2Fb%5Cc", 200},
-		{60 << 10, "a%0Ab%0A", 200},
+		{60 << 10, "a%0Ab%0D", 200},
 		{60 << 10, "a;b", 200},
 	} {
 		if status, _ := g.sendPath("/" + strings.Repeat("a", c.length) + c.end); status != c.want {
@@ -343,7 +364,7 @@ func TestOnlyALongPathWithManyReadingsIsTooLong(t *testing.T) {
 func BenchmarkReadings(b *testing.B) {
 	for _, c := range []struct{ name, path string }{
 		{"one/60KB", strings.Repeat("/%20", 15_000)},
-		{"few/60KB", strings.Repeat("/%20", 15_000) + "%0Aa%0A"},
+		{"few/60KB", strings.Repeat("/%20", 15_000) + "%0Aa%0D"},
 		{"many/5KB", strings.Repeat("/%20", 1_250) + mixedPath},
 		{"many/60KB", strings.Repeat("/%20", 15_000) + mixedPath},
 	} {

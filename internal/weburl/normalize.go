@@ -241,3 +241,8 @@ func Unresolved(written string, asWritten bool) string {
 	}
 	return DecodeSlashes.Apply(string(path))
 }
+
+// EndsInLineFeed reports whether a normalised path ends in an encoded line feed. No service may get such a path. In
+// Python's regular expressions, $ overlooks that character, and FastAPI then fails to remove the prefix of a mounted
+// application: it runs the handler /{org}/billing of the mount /orgs for /orgs/billing%0A.
+func EndsInLineFeed(path string) bool { return strings.HasSuffix(path, "%0A") }

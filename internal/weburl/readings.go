@@ -20,13 +20,11 @@ const (
 	DropPlainParameters
 	// DropControls removes all encoded control characters.
 	DropControls
-	// DropFinalControls removes those at the end. The others can fill a parameter: FastAPI reads
-	// /orgs/%0A/billing%0A as /orgs/{org}/billing.
+	// DropFinalControls removes those at the end. The others can fill a parameter: a service that trims the path reads
+	// /orgs/%0D/billing%0D as /orgs/{org}/billing.
 	DropFinalControls
 	// DropTabsAndLineEnds removes those that parsers of URLs drop.
 	DropTabsAndLineEnds
-	// DropFinalLineFeed removes the one that $ overlooks in Python's regular expressions.
-	DropFinalLineFeed
 )
 
 // ControlWays are the ways in which services drop all or some control characters. Callers must not change it.
@@ -54,10 +52,8 @@ func (w Way) Apply(path string) string {
 		return controls.Replace(path)
 	case DropFinalControls:
 		return withoutFinalControls(path)
-	case DropTabsAndLineEnds:
-		return tabsAndLineEnds.Replace(path)
 	default:
-		return strings.TrimSuffix(path, "%0A")
+		return tabsAndLineEnds.Replace(path)
 	}
 }
 

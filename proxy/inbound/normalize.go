@@ -34,8 +34,11 @@ func (h *Head) Normalize(routes *router.Router, encodedSlash string, rec *teleme
 		h.Path = raw
 		return nil
 	}
-	var err error
-	h.Path, err = weburl.NormalizePath(raw)
+	path, err := weburl.NormalizePath(raw)
+	if weburl.EndsInLineFeed(path) {
+		return &reject.Rejection{Code: reject.BadRequest, Detail: finalLineFeedDetail}
+	}
+	h.Path = path
 	switch {
 	case err == nil:
 	case !errors.Is(err, weburl.ErrEncodedSlash):
@@ -48,6 +51,9 @@ func (h *Head) Normalize(routes *router.Router, encodedSlash string, rec *teleme
 	rec.Path, h.WrittenPath = h.Path, raw
 	return nil
 }
+
+const finalLineFeedDetail = "The path ends in a line feed (%0A), which services read in different ways. " +
+	"Remove it, or send such text in the query or the body."
 
 const encodedSlashDetail = "The path contains an encoded slash or backslash, which services read in different ways; " +
 	"the setting encoded_slash of this listener decides about it."

@@ -85,7 +85,7 @@ func rewritePath(c *Rewrite, v *Values) (string, error) {
 	normal, err := weburl.NormalizePath(path)
 	malformed := err != nil && !errors.Is(err, weburl.ErrEncodedSlash)
 	addsControls := weburl.HasControls(normal) && !weburl.HasControls(v.Path)
-	if malformed || addsControls || hasDotSegment(path) {
+	if malformed || addsControls || weburl.EndsInLineFeed(normal) || hasDotSegment(path) {
 		return "", &Error{Detail: "The path for the service, which comes from the request, is not valid.", Cause: err}
 	}
 	if !isReadAlike(c, v, normal) {

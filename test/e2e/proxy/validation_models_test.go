@@ -57,7 +57,7 @@ func judgedRequests() []judgedRequest {
 		{422, "POST", "/uploads", plain},
 	}
 	for _, path := range []string{
-		"/shop/items", "/shop%2Fitems", "/shop%2fitems", "/shop/items%0A", "/api/shop/items", "/api%2Fshop/items",
+		"/shop/items", "/shop%2Fitems", "/shop%2fitems", "/api/shop/items", "/api%2Fshop/items",
 		"/files//home/ann/notes.txt", "/files/https://a.example/page", "/files/a//", "/files/a%20b///c",
 	} {
 		requests = append(requests, judgedRequest{200, "GET", path + "?limit=1", plain})

@@ -26,6 +26,8 @@ var (
 	badLine = &explanation{400, "reference/forwarding.md", "A request with such a fault gets 400"}
 	tooMany = &explanation{431, "reference/security.md", "| fields of a header in HTTP/1.1 | 128 | 431 |"}
 	tooLong = &explanation{431, "reference/security.md", "| request line and header | 64 KiB | 414, 431 |"}
+
+	finalLineFeed = &explanation{400, "reference/routing.md", "a final `%0A`"}
 )
 
 // oddity is something unusual that a client does without bad intent.
@@ -60,6 +62,7 @@ var oddities = []oddity{
 	{name: "dots", apply: named(".a", "a.", "a..b", "...", "..a", "a/./b", "a/../b")},
 	{name: "names of routes", apply: named("api", "admin", "api/admin/users", "api%2Fexport", "v1", "healthz")},
 	{name: "malformed escapes", apply: named("100%", "a%zz", "a%00b"), rejected: badPath},
+	{name: "a final line feed", apply: named("a%0A", "a%0d%0a"), rejected: finalLineFeed},
 	{name: "dots with a parameter", apply: named("a/..;/b"), rejected: badPath},
 	{name: "query", apply: withQuery("?", "?a", "?a=1&a=2", "?a[]=1", "?a=1;b=2", "?a=100%", "?a=%00", "?a=/../b", "??",
 		`?a={"b":1}`, "?a=ö", "?_method=GET", "?a="+strings.Repeat("a", 3000))},
