@@ -30,8 +30,9 @@ type Kubernetes struct {
 	// Reason for the default: 5,000 routes with a Service each fit, in a pod with the chart's 512 MiB.
 	NamespaceMemory Size `yaml:"namespace_memory" min:"1MiB" default:"64MiB"`
 
-	// Namespaces whose routes charge requests without a credential to the quota and usage of the tenant that owns the
-	// domain. List only namespaces that you trust, because any namespace can write a route for any host. Absent: none.
+	// Namespaces whose routes have visitors: tenant, so that requests without a credential count for the tenant that
+	// owns the domain. List only namespaces that you trust, because any namespace can write a route for any host.
+	// Absent: none.
 	ChargeDomains []string `yaml:"charge_domains"`
 
 	// The Service that sluice makes for each Gateway.

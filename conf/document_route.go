@@ -73,6 +73,11 @@ type Route struct {
 	// defaults to none.
 	Auth string `yaml:"auth" role:"access" in:"file,policy" enum:"required|optional|none" default:"required"`
 
+	// Who a caller without a credential is at a tenant's domain. anonymous: the same as at any host. tenant: the request
+	// counts for that tenant's quota and usage, and with auth: none the service gets its id, as a storefront needs.
+	// Anybody can send such a request. Absent: anonymous.
+	Visitors string `yaml:"visitors" role:"traffic" in:"file" json:",omitempty" enum:"anonymous|tenant"`
+
 	// Other places for the credential, because browsers cannot set a header on a WebSocket or an EventSource:
 	// subprotocol, query or cookie. Add a name as in query:token; without one, the name is access_token. Default:
 	// [subprotocol] with auth: required, else none.
@@ -145,6 +150,9 @@ type Route struct {
 
 	SelfService bool `json:"-" role:"none"` // it is the route that self_service adds
 }
+
+// VisitorsAsTenant is the value of [Route.Visitors] that gives the visitors of a domain its tenant.
+const VisitorsAsTenant = "tenant"
 
 // ServiceFor chooses another service by tenant, then by tier.
 type ServiceFor struct {

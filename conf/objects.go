@@ -87,8 +87,6 @@ type GatewayRule struct {
 	Created   string   // when the object was, in RFC 3339 and UTC
 	Scopes    []string // the listeners to which it is attached: see [GatewayPort]
 
-	ChargesDomains bool // see [Kubernetes.ChargeDomains]
-
 	PathRegexp *regexp.Regexp // for the whole path, in addition to the route's pattern; nil: none
 	Headers    []Matcher
 	Query      []Matcher

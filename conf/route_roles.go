@@ -173,6 +173,7 @@ var orderedSettings = map[string]func(r, other *Route, role Role) Role{
 	"require":    lostIf(func(r, other *Route) bool { return !subset(r.Require, other.Require) }),
 	"max_body":   lostIf(admitsLargerBody),
 	"cost":       lostIf(chargesLess),
+	"visitors":   lostIf(givesVisitorsATenant),
 }
 
 func lostIf(weaker func(r, other *Route) bool) func(r, other *Route, role Role) Role {
@@ -209,6 +210,10 @@ func lostAddressLists(r, other *Route, role Role) Role {
 // coveredBy reports whether one of the networks contains all of p.
 func coveredBy(networks []Prefix, p netip.Prefix) bool {
 	return slices.ContainsFunc(networks, func(n Prefix) bool { return n.Bits() <= p.Bits() && n.Contains(p.Addr()) })
+}
+
+func givesVisitorsATenant(_, other *Route) bool {
+	return other.Visitors == VisitorsAsTenant && other.Auth != "required"
 }
 
 func admitsLargerBody(r, other *Route) bool {

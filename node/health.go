@@ -30,6 +30,7 @@ func (a *app) watchTrouble(ctx context.Context) error {
 	var overload overloadWatch
 	var roots, prefixes rootWatch
 	var memory cachedMemoryLimit
+	var visitors visitorNotice
 	for range wait.Poll(ctx, troubleInterval) {
 		a.health.Degrade("configuration", a.reloader.Trouble())
 		a.health.Degrade("logs", lost.update(a.logs.collect, time.Now()))
@@ -47,6 +48,7 @@ func (a *app) watchTrouble(ctx context.Context) error {
 		a.health.Degrade("validation", a.gateway.ValidationTrouble())
 		a.health.Degrade("routes", roots.update(a.gateway.OpenedByRoots(a.reloader.InForce()), a.log))
 		prefixes.logNew(a.gateway.RepeatedPrefixes(), a.log)
+		visitors.logOnce(&a.certs.ACME.Domains, a.reloader.InForce(), a.log)
 		a.health.Degrade("geoip", a.gateway.GeoIPTrouble())
 		a.health.Degrade("firewall", a.gateway.FirewallTrouble())
 		a.health.Degrade("policies", a.gateway.PolicyTrouble())

@@ -59,7 +59,8 @@ func TestRoutesWithOnePathShareNoCachedDecision(t *testing.T) {
 }
 
 func TestAnAuthorizerDoesNotTakeADomainForACredential(t *testing.T) {
-	g := newAsking(t, `set_headers: {X-Who: "{tenant:-nobody}"}`, "  - {path: /open, service: app, auth: none, authorizer: sso}\n")
+	g := newAsking(t, `set_headers: {X-Who: "{tenant:-nobody}"}`,
+		"  - {path: /open, service: app, auth: none, visitors: tenant, authorizer: sso}\n")
 	g.deps.Domains.Change(map[string]string{"shop.test": "acme"}, nil)
 	if got := g.get("/open", "Host: shop.test").seen(t); got.Get("X-Tenant-Id") != "acme" {
 		t.Errorf("the service gets %v, want the domain's tenant", got)

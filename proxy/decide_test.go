@@ -86,7 +86,8 @@ routes:
 }
 
 func TestAVisitorOfATenantsDomainIsNoTenantForARule(t *testing.T) {
-	g := newFixture(t, http.HandlerFunc(seen), "routes: [{path: /*, service: app, auth: optional, allow: tenant == 'acme'}]")
+	g := newFixture(t, http.HandlerFunc(seen),
+		"routes: [{path: /*, service: app, auth: optional, visitors: tenant, allow: tenant == 'acme'}]")
 	g.deps.Domains.Change(map[string]string{"shop.test": "acme"}, nil)
 	member := g.get("/", "Host: shop.test", "Authorization: "+g.token(issuer.Claims{Tenant: "acme"}))
 	if visitor := g.get("/", "Host: shop.test"); visitor.StatusCode != 403 || member.StatusCode != 200 {

@@ -214,7 +214,7 @@ func (g *Gateway) AdmitsVisitors(route string) bool {
 	}
 	for rt := range g.live().allRoutes {
 		if rt.name == route {
-			return rt.access.Mode != caller.Required
+			return rt.access.VisitorsAsTenant && rt.access.Mode != caller.Required
 		}
 	}
 	return true

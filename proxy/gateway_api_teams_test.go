@@ -77,7 +77,7 @@ func TestARuleSpendsNoQuotaOfOthers(t *testing.T) {
 	rules[0].Cost.Each = 10
 	rules[1].Cost.Each = 1
 	rules[2].Cost.Each = 9
-	rules[2].GatewayRule.ChargesDomains = true
+	rules[2].Visitors = conf.VisitorsAsTenant
 	g.applyRules(rules...)
 	acme := g.token(issuer.Claims{Tenant: "acme"})
 	g.wantAt(200, ":10001", "http://acme.test/", "")

@@ -94,8 +94,13 @@ func TestWhoPassesARoute(t *testing.T) {
 		// A domain is not a credential, and neither is a client's header.
 		{"acme.example/items/1", "", "", "missing"},
 		{"acme.example/optional", "", "", "anonymous"},
-		{"acme.example/open/1", "", "", "acme standard"},
-		{"globex.example/open/1", bearer(acme), "", "globex standard"},
+		{"acme.example/open/1", "", "", "anonymous"},
+		{"acme.example/open/1", bearer(acme), "", "anonymous"},
+		{"globex.example/open/1", bearer(acme), "", "anonymous"},
+		{"acme.example/catalog", "", "", "anonymous"},
+		{"acme.example/store", "", "", "acme standard"},
+		{"globex.example/store", bearer(acme), "", "globex standard"},
+		{"/store", bearer(acme), "", "anonymous"},
 		{"acme.example/items/1", bearer(acme), "", ada},
 		{"acme.example/items/1", with(issuer.Claims{}), "", "ada"},
 		{"globex.example/items/1", bearer(acme), "", "tenant-mismatch tenant_mismatch"},
@@ -374,7 +379,9 @@ func TestTheAccessLogNamesTheCaller(t *testing.T) {
 		{"/optional", bearer(s.token(issuer.Claims{})), "jwt ada"},
 		{"/optional", bearer(s.token(issuer.Claims{Tenant: "acme"})), "jwt ada acme claim standard"},
 		{"/optional", bearer(s.setKey(store.Key{}, "")), "key key:" + siteKeyID + " acme key standard " + siteKeyID},
-		{"acme.example/open/1", bearer(siteKey), "anonymous acme domain standard"},
+		{"acme.example/open/1", bearer(siteKey), "anonymous"},
+		{"acme.example/store", bearer(siteKey), "anonymous acme domain standard"},
+		{"acme.example/catalog", "", "anonymous acme domain standard"},
 	} {
 		x, r := s.open(c.request, c.field), new(telemetry.Record)
 		s.outcome(x)
@@ -459,5 +466,16 @@ func TestWhichRequestsMayHaveACredential(t *testing.T) {
 		if got := s.open(c.target, c.field).MayHaveCredential(); got != c.want {
 			t.Errorf("row %d, %s with %q: %v, want %v", i, c.target, c.field, got, c.want)
 		}
+	}
+}
+
+func TestASuspensionEndsTheStreamsOfADomainsVisitors(t *testing.T) {
+	s := newSite(t)
+	x := s.open("acme.example/open/1")
+	s.outcome(x)
+	proof := x.Proof()
+	s.setTenant("acme", store.Tenant{Suspended: "unpaid"})
+	if lapse, _ := s.rules.Review(&proof, time.Now()); lapse != TenantSuspended {
+		t.Errorf("the review gives %d, want %d", lapse, TenantSuspended)
 	}
 }

@@ -18,6 +18,8 @@ type Caller struct {
 	Key        *auth.Key      // nil: the credential is no API key
 
 	onOpenRoute bool // the route ignores credentials
+
+	visitedTenant, visitedTier string // of the domain at which a caller without an identity is; "": none
 }
 
 // KeyID returns the id of the caller's API key, or "".
@@ -48,12 +50,21 @@ func (c *Caller) Proven() (tenant, tier string) {
 }
 
 // Forwarded returns tenant and tier for the service. Where a route looks at credentials, the service takes them as
-// proof of one. So it gets those of a domain only on a route that ignores credentials.
+// proof of one. So it gets those of a domain only on a route with visitors: tenant that ignores credentials.
 func (c *Caller) Forwarded() (tenant, tier string) {
 	if c.onOpenRoute {
 		return c.Tenant, c.Tier
 	}
 	return c.Proven()
+}
+
+// Routed returns the tenant and tier that decide where a request goes, and whether it is suspended: those of the
+// caller, or for an anonymous one those of the domain. They must grant nothing, and cost that tenant nothing.
+func (c *Caller) Routed() (tenant, tier string) {
+	if c.Tenant != "" {
+		return c.Tenant, c.Tier
+	}
+	return c.visitedTenant, c.visitedTier
 }
 
 var hashSeed = maphash.MakeSeed()

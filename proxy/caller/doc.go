@@ -12,8 +12,8 @@
 // # Invariants
 //
 //  1. No header makes a client a tenant, unless a trusted proxy wrote it.
-//  2. A tenant that is known only from the request's host name is not authenticated. It gives access to no route, and
-//     is not passed to a service as a credential.
+//  2. A tenant that is known only from the request's host name is not authenticated. It gives access to no route. It
+//     is the caller's tenant only on a route with visitors: tenant; elsewhere only [Caller.Routed] has it.
 //  3. API keys and the gateway's cookies reach no service, log or firewall rule.
 //  4. Claims count without a signature only after [Identification.Assume], which nothing in a request can cause.
 //

@@ -4,21 +4,40 @@ import (
 	"strings"
 
 	"sluice/proxy/inbound"
-	"sluice/tenant/auth"
 )
 
-// admitAtDomain gives the caller of a tenant's domain that tenant. It returns the new identity, and an error if id is
-// that of another tenant. The domain's visitor is the identity on routes that ignore credentials; nil for other hosts.
-func (r *Rules) admitAtDomain(host string, id *auth.Identity) (admitted, visitor *auth.Identity, err error) {
-	if r.domains.Empty() {
-		return id, nil, nil
+// checkDomain notes whose domain the host is. If the caller is of another tenant, it forgets that identity and returns
+// an error.
+func (x *Identification) checkDomain() error {
+	if x.rules.domains.Empty() {
+		return nil
 	}
-	d, ok := r.domains.Find(host)
+	d, ok := x.rules.domains.Find(x.head.Origin.Host)
 	if !ok {
-		return id, nil, nil
+		return nil
 	}
-	admitted, err = d.Admit(id)
-	return admitted, d.Visitor, err
+	x.visitor = d.Visitor
+	err := d.Check(x.Identity)
+	if err != nil {
+		x.Identity = nil
+	}
+	return err
+}
+
+// admitVisitor applies a tenant's domain to a caller without an identity. Clients choose the host, so the domain only
+// selects the service and shares its tenant's suspension, unless the route takes visitors for that tenant.
+func (x *Identification) admitVisitor() {
+	if x.Identity != nil || x.visitor == nil || x.route == nil {
+		return
+	}
+	if x.route.VisitorsAsTenant {
+		x.Identity = x.visitor
+		x.standing = x.rules.setTenant(&x.Caller)
+		return
+	}
+	owner := Caller{Identity: x.visitor}
+	x.standing = x.rules.setTenant(&owner)
+	x.visitedTenant, x.visitedTier = owner.Tenant, owner.Tier
 }
 
 // TenantOfDomain returns the tenant whose domain a host is, or "".

@@ -33,7 +33,7 @@ type Identification struct {
 	failure     error              // why the credential is wrong; nil: it is right, or there is none
 	verifier    *auth.Verifier     // of the token, if routes differ in theirs
 	visitor     *auth.Identity     // of a tenant's domain; nil: the host is none
-	standing    *Standing          // of the tenant; nil: none
+	standing    *Standing          // of the tenant, or of the one whose domain a visitor is at; nil: none
 	cookies     []string           // the Cookie field with the gateway's own cookies; nil: it had none
 	route       *Route             // that has accepted the request; nil: none yet
 
@@ -58,8 +58,7 @@ func (x *Identification) Authenticate() bool {
 	if x.rules.wantsIdentity(x.match.Candidates()) {
 		x.Identity, x.failure = x.verify()
 	}
-	var foreign error
-	x.Identity, x.visitor, foreign = x.rules.admitAtDomain(x.head.Origin.Host, x.Identity)
+	foreign := x.checkDomain()
 	x.failure = cmp.Or(x.failure, foreign)
 	x.standing = x.rules.setTenant(&x.Caller)
 	return x.failure == nil
@@ -124,6 +123,7 @@ var Missing = rejectCredential(nil)
 // credential has left no route. other is the route of another reading of the request, or nil.
 func (x *Identification) Accept(rt, other *Route) *reject.Rejection {
 	x.route = rt
+	x.admitVisitor()
 	if x.failure == nil && rt.Mode != Ignored {
 		x.failure = cmp.Or(x.checkLocation(rt), x.checkAudience(rt))
 		if x.failure == nil {
@@ -141,7 +141,8 @@ func (x *Identification) Accept(rt, other *Route) *reject.Rejection {
 	case rt != nil && rt.needsName && x.failure == nil && !x.Identity.Authenticated():
 		return unnamed
 	case rt != nil && rt.Mode == Ignored && !rt.ByAuthorizer:
-		x.forget(x.visitor)
+		x.forget()
+		x.admitVisitor()
 		x.onOpenRoute = true
 	case x.failure != nil:
 		x.rules.metrics.AuthFailed(x.kind, auth.Reason(x.failure))
@@ -163,9 +164,9 @@ func (x *Identification) AcceptPreflight(rt *Route) {
 	x.StripCredentials()
 }
 
-// forget replaces the proven identity by that of a domain's visitor, or by nil.
-func (x *Identification) forget(visitor *auth.Identity) {
-	x.Identity, x.Key = visitor, nil
+// forget makes the caller anonymous.
+func (x *Identification) forget() {
+	x.Identity, x.Key = nil, nil
 	x.standing = x.rules.setTenant(&x.Caller)
 }
 

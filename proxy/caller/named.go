@@ -45,8 +45,8 @@ func (x *Identification) Forget() (was Identification) {
 func (x *Identification) Name(id *auth.Identity) bool {
 	x.kind, x.verifier = telemetry.AuthAuthorizer, nil
 	id, mismatch := x.rules.Verifier.ResolveTenant(id, x.head.HTTP.Header, x.head.Origin.Trusted)
-	var foreign error
-	x.Identity, x.visitor, foreign = x.rules.admitAtDomain(x.head.Origin.Host, id)
+	x.Identity = id
+	foreign := x.checkDomain()
 	x.failure = cmp.Or(mismatch, foreign)
 	x.standing = x.rules.setTenant(&x.Caller)
 	return x.failure == nil

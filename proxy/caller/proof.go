@@ -24,7 +24,8 @@ var never = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // Proof returns the proof of an accepted request. It is valid as long as the request.
 func (x *Identification) Proof() Proof {
-	p := Proof{identity: x.Identity, tenant: x.Tenant, address: x.Address, route: x.route, expires: never}
+	tenant, _ := x.Routed()
+	p := Proof{identity: x.Identity, tenant: tenant, address: x.Address, route: x.route, expires: never}
 	if x.HasSession() {
 		p.session = x.Login
 	}

@@ -101,6 +101,9 @@ type Route struct {
 	Login *weblogin.App // whose sessions count; nil: none
 	CORS  *cors.Policy  // nil: none
 
+	// VisitorsAsTenant says that a caller without an identity has the tenant whose domain the host is.
+	VisitorsAsTenant bool
+
 	// ByAuthorizer says that the route's authorizer names the caller. Mode is then Ignored.
 	ByAuthorizer bool
 	needsName    bool // it must name one
@@ -118,6 +121,8 @@ type Route struct {
 // CompileRoute compiles the conditions of a route that has a CORS policy, or nil. The caller adds it to Routes.
 func (r *Rules) CompileRoute(doc *conf.Document, settings *conf.Route, policy *cors.Policy) *Route {
 	rt := &Route{
+		VisitorsAsTenant: settings.Visitors == conf.VisitorsAsTenant,
+
 		CORS: policy, name: settings.Name, path: settings.Path, audience: audienceOf(settings),
 		locations: tokenLocations(settings), require: settings.Require,
 		requiresScope: settings.MCP != nil && settings.MCP.RequireScope,

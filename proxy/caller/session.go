@@ -47,7 +47,7 @@ func (x *Identification) HasSessionOfOtherLogin(rt *Route) bool {
 // SwitchLogin forgets the caller, and makes the next Authenticate use the application of a route. It reports whether
 // the browser has a session there.
 func (x *Identification) SwitchLogin(rt *Route) bool {
-	x.forget(nil)
+	x.forget()
 	state := x.beginLogin(rt.Login)
 	state.Switched = true
 	id, err := state.Resume(x.head.Start)

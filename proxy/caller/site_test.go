@@ -55,6 +55,8 @@ routes:
   - {name: items, path: /items/*, service: app}
   - {name: optional, path: /optional, service: app, auth: optional}
   - {name: open, path: /open/*, service: app, auth: none}
+  - {name: store, path: /store, service: app, auth: none, visitors: tenant}
+  - {name: catalog, path: /catalog, service: app, auth: optional, visitors: tenant}
   - {name: admin, path: /admin, service: app, require: [read, write]}
   - {name: events, path: /events, service: app, token_from: [query, "query:t", "cookie:session"]}
   - {name: chat, path: /chat, service: app, auth: optional, token_from: [subprotocol]}

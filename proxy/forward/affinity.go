@@ -66,7 +66,10 @@ func compileHashKey(key string) hashKey {
 	var place auth.TokenLocations
 	switch kind {
 	case "tenant":
-		return func(r *rewrite.Request) string { return r.Caller.Tenant }
+		return func(r *rewrite.Request) string {
+			tenant, _ := r.Caller.Routed()
+			return tenant
+		}
 	case "subject", "host", "header":
 		value := transform.ValueOf(kind, name)
 		return func(r *rewrite.Request) string { return value(r.Values()) }

@@ -31,7 +31,8 @@ func ownerOf(who *caller.Caller) []byte {
 	if who.Identity != nil {
 		issuer = who.Identity.Issuer
 	}
-	return appendTexts(make([]byte, 0, 128), who.Tenant, issuer, who.Subject(), who.KeyID())
+	tenant, _ := who.Routed()
+	return appendTexts(make([]byte, 0, 128), tenant, issuer, who.Subject(), who.KeyID())
 }
 
 // appendTexts appends each text after its length, so that no character of one can shift it into the next.

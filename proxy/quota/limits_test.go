@@ -28,15 +28,6 @@ func TestKeptPoliciesKeepTheirLimitsOfRequestsInFlight(t *testing.T) {
 	}
 }
 
-// Any namespace can write a rule for a tenant's domain, and send requests to it.
-func TestADomainAloneTakesNothingFromATierWithAList(t *testing.T) {
-	c := newCustomer(t, "{requests: 10}, {name: monthly, requests: 20, per: month}", "")
-	c.caller.Identity = &auth.Identity{Method: auth.MethodAnonymous}
-	c.routes[len(c.routes)-1].rule = &ruleOwner{namespace: "stranger"}
-	hasText(t, c.expect("/", 200).Header.Get("RateLimit"), `"anonymous"`)
-	c.has("")
-}
-
 func TestTheLimitsOfATenantAreCompiledOnce(t *testing.T) {
 	race.Skip(t)
 	c := newCustomer(t, "{requests: 10}, {name: monthly, requests: 20, per: month, overage: 5}", "")

@@ -66,17 +66,8 @@ func (r *request) makerOf(l *line) string {
 	return r.caller.Key.Maker.Key
 }
 
-// chargedTenant returns the tenant for whose quota and usage the request counts, or "". Any namespace can write a rule
-// for a tenant's domain and send requests to it, so the domain alone charges nobody there.
-func (r *request) chargedTenant() string {
-	if rule := r.route.rule; rule != nil && !rule.chargesDomains && r.caller.Identity.Anonymous() {
-		return ""
-	}
-	return r.caller.Tenant
-}
-
 // countsInTier reports whether the limits of a tier apply to the request.
-func (r *request) countsInTier() bool { return r.plan.tier != nil && r.chargedTenant() != "" }
+func (r *request) countsInTier() bool { return r.plan.tier != nil && r.caller.Tenant != "" }
 
 func (r *request) tenantKey(rule *limiter.Rule) limiter.Key {
 	return r.limiter.KeyString(rule, r.plan.tenant)
@@ -89,11 +80,11 @@ func (r *request) addressKey(rule *limiter.Rule) limiter.Key {
 // anonymousKey returns the key under which limits.anonymous counts the client. Each namespace has its own count,
 // because each sets the cost of its rules.
 func (r *request) anonymousKey(rule *limiter.Rule) limiter.Key {
-	if r.route.rule == nil {
+	if r.route.namespace == "" {
 		return r.addressKey(rule)
 	}
 	client := r.client()
-	return r.limiter.KeyString(rule, r.route.rule.namespace, string(client[:]))
+	return r.limiter.KeyString(rule, r.route.namespace, string(client[:]))
 }
 
 // client returns the part of the caller's address that limits count.

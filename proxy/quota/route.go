@@ -18,7 +18,7 @@ type Route struct {
 	meter       *routeMeter // nil: neither comes from the response
 	unbilled    bool        // its requests are not usage
 	selfService bool
-	rule        *ruleOwner // nil: a route of the file
+	namespace   string // of a rule of the Gateway API; "": a route of the file
 
 	shadow     *routeLimit // nil: the route has no shadow limit
 	shadowCost price
@@ -27,12 +27,6 @@ type Route struct {
 	messageLimit *routeLimit // nil: none
 	messageWords string
 	unlimited    bool // no limit of the route applies
-}
-
-// ruleOwner keeps the rules of one Kubernetes namespace from using up the quotas of others.
-type ruleOwner struct {
-	namespace      string
-	chargesDomains bool
 }
 
 // routeLimit is the limit that the configuration gives a route.
@@ -64,7 +58,7 @@ func priceOf(c *conf.Cost) price {
 func (l *Limits) CompileRoute(r *conf.Route, namesakes plan.Namesakes, previous iter.Seq[*Route]) (*Route, error) {
 	out := &Route{name: r.Name, path: r.Path, unbilled: r.SelfService, selfService: r.SelfService}
 	if r.GatewayRule != nil {
-		out.rule = &ruleOwner{namespace: r.GatewayRule.Namespace, chargesDomains: r.GatewayRule.ChargesDomains}
+		out.namespace = r.GatewayRule.Namespace
 	}
 	if !r.RefusesEverybody() {
 		out.cost, out.limitCost = priceOf(r.QuotaCost()), priceOf(r.LimitCost())

@@ -140,7 +140,7 @@ func (r *request) usageCell(unit string) usage.Cell {
 	}
 	return usage.Cell{
 		Names: usage.Names{
-			Tenant: r.chargedTenant(), Key: rec.KeyID, Route: r.route.name,
+			Tenant: r.caller.Tenant, Key: rec.KeyID, Route: r.route.name,
 			Endpoint: cmp.Or(r.endpoint, rec.Operation, r.route.path), Unit: unit,
 		},
 		Start: (rec.Time.UnixNano() + int64(duration)) / 1e9,

@@ -92,11 +92,11 @@ type Choice[S Service] struct {
 // Choose returns the service for a request with the header h. A caller who has no tenant, subject or cookie yet gets a
 // cookie, unless the request is a dry run.
 func (r *Rules[S]) Choose(c *caller.Caller, h http.Header, dryRun bool) Choice[S] {
-	if c.Tenant != "" {
-		if s, ok := r.byTenant[c.Tenant]; ok {
+	if tenant, tier := c.Routed(); tenant != "" {
+		if s, ok := r.byTenant[tenant]; ok {
 			return Choice[S]{Service: s, Reason: chosenByTenant}
 		}
-		if s, ok := r.byTier[c.Tier]; ok {
+		if s, ok := r.byTier[tier]; ok {
 			return Choice[S]{Service: s, Reason: chosenByTier}
 		}
 	}
@@ -135,7 +135,8 @@ func (r *Rules[S]) Choose(c *caller.Caller, h http.Header, dryRun bool) Choice[S
 
 // keyOf returns the value that identifies a caller from one request to the next: its tenant, subject or cookie.
 func keyOf(c *caller.Caller, h http.Header) string {
-	if key := cmp.Or(c.Tenant, c.Subject()); key != "" {
+	tenant, _ := c.Routed()
+	if key := cmp.Or(tenant, c.Subject()); key != "" {
 		return key
 	}
 	cookie, err := (&http.Request{Header: h}).Cookie(Cookie)

@@ -10,7 +10,7 @@ import (
 // Domain is a host name or wildcard that belongs to a tenant.
 type Domain struct {
 	Name string
-	// Visitor is the identity of requests to the domain that have no credential.
+	// Visitor is the identity of requests to the domain that have no credential, on routes with visitors: tenant.
 	Visitor *Identity
 }
 
@@ -63,15 +63,10 @@ func (d *Domains) Find(host string) (Domain, bool) {
 // errOtherDomain refuses a caller at the domain of another tenant.
 var errOtherDomain = forbidden(ReasonTenantMismatch, "The credential belongs to another tenant than this domain")
 
-// Admit returns the identity of a caller at the domain. An anonymous caller is a visitor of the domain's tenant, and
-// one of another tenant is refused. A credential without a tenant gets none, because clients choose the host. With an
-// error, the identity is that of a visitor.
-func (d Domain) Admit(id *Identity) (*Identity, error) {
-	switch {
-	case id == nil:
-		return d.Visitor, nil
-	case id.Tenant != "" && id.Tenant != d.Visitor.Tenant:
-		return d.Visitor, errOtherDomain
+// Check returns an error if id, which may be nil, is of another tenant than the domain.
+func (d Domain) Check(id *Identity) error {
+	if id != nil && id.Tenant != "" && id.Tenant != d.Visitor.Tenant {
+		return errOtherDomain
 	}
-	return id, nil
+	return nil
 }

@@ -257,20 +257,20 @@ func TestADomainIsNoCredential(t *testing.T) {
 	var d Domains
 	d.Change(map[string]string{"api.acme.com": "acme"}, nil)
 	domain, _ := d.Find("api.acme.com")
+	if v := domain.Visitor; v.Tenant != "acme" || v.Authenticated() || !v.Anonymous() {
+		t.Errorf("the visitor is %+v, want an anonymous one of acme", v)
+	}
 	for _, c := range []struct {
-		id            *Identity
-		tenant        string
-		authenticated bool
-		err           error
+		id  *Identity
+		err error
 	}{
-		{nil, "acme", false, nil},
-		{&Identity{Tenant: "acme", Method: MethodKey}, "acme", true, nil},
-		{&Identity{Method: MethodJWT}, "", true, nil},
-		{&Identity{Tenant: "globex", Method: MethodJWT}, "acme", false, errOtherDomain},
+		{nil, nil},
+		{&Identity{Tenant: "acme", Method: MethodKey}, nil},
+		{&Identity{Method: MethodJWT}, nil},
+		{&Identity{Tenant: "globex", Method: MethodJWT}, errOtherDomain},
 	} {
-		id, err := domain.Admit(c.id)
-		if id.Tenant != c.tenant || id.Authenticated() != c.authenticated || !errors.Is(err, c.err) {
-			t.Errorf("%+v becomes %+v, %v", c.id, id, err)
+		if err := domain.Check(c.id); !errors.Is(err, c.err) {
+			t.Errorf("%+v: got %v, want %v", c.id, err, c.err)
 		}
 	}
 }

@@ -52,8 +52,8 @@ def current() -> TenantContext:
 def require_tenant() -> str:
     """Dependency: the verified tenant, or 403 for a request that has none.
 
-    On a route with `auth: none`, an anonymous visitor of a tenant's domain has that
-    tenant, but no subject.
+    On a route with `visitors: tenant`, an anonymous visitor of a tenant's domain has
+    that tenant, but no subject.
     """
     context = current()
     if context.tenant is None or context.subject is None:

@@ -143,8 +143,8 @@ func TestOnlyListedNamespacesChargeDomains(t *testing.T) {
 	c.file = conftest.Document(t, "kubernetes: {pods: {app: sluice}, charge_domains: [app]}")
 	c.tr = New(c.file.Kubernetes, "system", 1<<30)
 	c.settle()
-	if own, other := c.route("GET h/").GatewayRule, c.route("GET h/lab").GatewayRule; !own.ChargesDomains || other.ChargesDomains {
-		t.Errorf("the rules are %+v and %+v; want only the first to charge domains", own, other)
+	if own, other := c.route("GET h/").Visitors, c.route("GET h/lab").Visitors; own != "tenant" || other != "" {
+		t.Errorf("the rules have the visitors %q and %q; want only the first to charge domains", own, other)
 	}
 }
 

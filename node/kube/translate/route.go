@@ -225,7 +225,9 @@ func (r *routeTranslation) matching(base *conf.Route, m *object.Match) (conf.Rou
 	out := *base
 	out.GatewayRule = &conf.GatewayRule{
 		Source: r.key.String(), Namespace: r.Namespace, Created: r.Created, Scopes: r.at.scopes, GRPC: r.isGRPC(),
-		ChargesDomains: slices.Contains(r.settings.ChargeDomains, r.Namespace),
+	}
+	if slices.Contains(r.settings.ChargeDomains, r.Namespace) {
+		out.Visitors = conf.VisitorsAsTenant
 	}
 	r.yieldToSite(out.GatewayRule, m)
 	err := r.match(&out, m)

@@ -32,6 +32,7 @@ services: {app: {upstreams: ["{{.Upstream}}"]}}
 routes:
   - {name: api, path: /api, service: app}
   - {name: open, path: /open, service: app, auth: optional}
+{{if not .InCluster}}  - {name: store, path: /store, service: app, auth: optional, visitors: tenant}{{end}}
 alerts: {interval: 200ms, rules: {{.Rules}}}
 `
 
@@ -158,8 +159,9 @@ func TestTheGuidesLineRestoresTheErrorRateOf010(t *testing.T) {
 func TestVisitorsOfADomainExcuseNoFailure(t *testing.T) {
 	t.Parallel()
 	b := startOneBug(t, "{}", "")
-	b.await("open", onlyATicket)
+	b.await("store", onlyATicket)
 	cli.Says(t, 0, nil, "tenant", "domain", "create", "globex", "shop.globex.example", "-c", b.nodes[0].Config)
-	b.await("open", alsoAPage)
+	b.await("store", alsoAPage)
+	b.await("open", onlyATicket)
 	b.await("api", onlyATicket)
 }

@@ -148,6 +148,7 @@ func (d dice) route() model.Route {
 			r.Authorizer, r.TokenFrom = model.Naming, nil
 		}
 	}
+	r.Visitors = pick(d, "", "", "anonymous", "tenant")
 	return r
 }
 

@@ -28,7 +28,7 @@ tiers: {standard: &plenty {requests: 2000000000, per: 1h}}
 limits: {mode: shadow, durable: false} # or a node that waits too long for the other would reject with 429
 logs: {level: error, access: {file: off}}
 services: {app: {upstreams: ["http://{{.Upstream}}"]}}
-routes: [{path: /visit, service: app, auth: none}, {path: /*, service: app}]
+routes: [{path: /visit, service: app, auth: none, visitors: tenant}, {path: /*, service: app}]
 self_service:
   path: /account
   keys: {max: {{.MaxKeys}}}

@@ -30,6 +30,7 @@ func doorOf(f File, route Route, r Request) door {
 	d.Auth = cmp.Or(d.Auth, "required")
 	d.CORS = cmp.Or(d.CORS, f.CORS)
 	d.domain = Domains[r.Host]
+	d.storefront = route.Visitors == "tenant"
 	if d.login == "" && f.ShopEverywhere {
 		d.login = Shop
 	}

@@ -44,6 +44,7 @@ type door struct {
 	service    string
 	serviceFor *ServiceFor
 	domain     string // the tenant whose domain the request is for
+	storefront bool   // the route has visitors: tenant
 	trustsUser bool   // another route to the service has an authorizer
 }
 
@@ -178,7 +179,7 @@ func (d door) pass(r Request, c Caller) []Verdict {
 	if c.Credential == "" {
 		tenant = d.domain
 	}
-	if d.Auth == "none" {
+	if d.Auth == "none" && d.storefront {
 		o.Tenant = d.domain
 	}
 	if d.serviceFor != nil {

@@ -33,6 +33,7 @@ type Route struct {
 	Beta       bool        `json:"beta,omitempty"` // only for requests with the header X-Beta
 	Service    string      `json:"service"`
 	ServiceFor *ServiceFor `json:"service_for,omitempty"`
+	Visitors   string      `json:"visitors,omitempty"`
 	Login      string      `json:"login,omitempty"` // the application that names the route
 	Guard
 }
