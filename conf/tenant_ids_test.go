@@ -20,8 +20,8 @@ var withoutTenantID = map[string]string{
 // notATenant has the settings that mention tenants, and whose value is something else.
 var notATenant = strings.Fields(`ACME.Addresses ACME.Domains ACME.Target ACMEDNS.Delegation Authorizer.CopyHeaders
 	Issuer.Issuer Issuer.TenantClaim Kubernetes.ChargeDomains Limits.DefaultTier Login.Audience Login.TenantClaim
-	MCPRule.Tiers MailOAuth.TokenURL Route.Tiers Route.Visitors RouteLimit.Tiers SelfService.Require
-	SelfServiceDomains.Reserved Service.HashOn TenantHeader.Name TestCaller.Tier TierLimit.Name`)
+	MCPRule.Tiers MailOAuth.TokenURL Route.Tiers RouteLimit.Tiers SelfService.Require SelfServiceDomains.Reserved
+	Service.HashOn TenantHeader.Name TestCaller.Tier TierLimit.Name`)
 
 // tenantWithin has the settings in which a tenant is a part of the text, with an example.
 var tenantWithin = map[string]string{"Alerts.Rules": "error_rate of tenant acme > 5%"}

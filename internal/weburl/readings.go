@@ -25,6 +25,8 @@ const (
 	DropFinalControls
 	// DropTabsAndLineEnds removes those that parsers of URLs drop.
 	DropTabsAndLineEnds
+	// DropFinalLineFeed removes the one that $ overlooks in Python's regular expressions.
+	DropFinalLineFeed
 )
 
 // ControlWays are the ways in which services drop all or some control characters. Callers must not change it.
@@ -52,8 +54,10 @@ func (w Way) Apply(path string) string {
 		return controls.Replace(path)
 	case DropFinalControls:
 		return withoutFinalControls(path)
-	default:
+	case DropTabsAndLineEnds:
 		return tabsAndLineEnds.Replace(path)
+	default:
+		return strings.TrimSuffix(path, "%0A")
 	}
 }
 

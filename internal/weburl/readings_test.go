@@ -34,6 +34,7 @@ func (s symbols) readBy(way Way) (out symbols) {
 		case way == DropControls && control(symbol):
 		case way == DropFinalControls && onlyControlsLeft:
 		case way == DropTabsAndLineEnds && isAnyOf("%09 %0A %0D")(symbol):
+		case way == DropFinalLineFeed && symbol == "%0A" && i == len(s)-1:
 		default:
 			out = append(out, symbol)
 		}
@@ -98,7 +99,7 @@ func TestTheEnumeratorFindsEachReadingOnceAndKeepsItsBounds(t *testing.T) {
 			t.Fatalf("HasOtherReadings(%s) is %t, want %t", path, !hasOthers, hasOthers)
 		}
 		var ways []Way
-		for _, way := range random.Perm(int(DropTabsAndLineEnds) + 1)[:1+random.IntN(6)] {
+		for _, way := range random.Perm(int(DropFinalLineFeed) + 1)[:1+random.IntN(6)] {
 			ways = append(ways, Way(way))
 		}
 		free := Enumerator{KeepsSlashes: random.IntN(4) == 0, Unresolved: random.IntN(4) == 0}

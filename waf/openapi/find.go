@@ -103,11 +103,11 @@ func (f *Found) otherReadings(path string) []string {
 	return nil
 }
 
-// orAlias returns f, or an operation that fits better to the path as FastAPI reads it. FastAPI decodes slashes, and
-// removes its root path.
+// orAlias returns f, or an operation that fits better to the path as FastAPI reads it. FastAPI decodes slashes,
+// overlooks a final line feed, and removes its root path.
 func (f *Found) orAlias(method, path, root string) Found {
 	found := *f
-	alias := weburl.DecodeSlashes.Apply(path)
+	alias := weburl.DropFinalLineFeed.Apply(weburl.DecodeSlashes.Apply(path))
 	if alias != path {
 		found = closer(found, f.document.Find(method, alias))
 	}

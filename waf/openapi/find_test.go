@@ -30,6 +30,7 @@ func TestAWiderPathHidesNoOperation(t *testing.T) {
 		"/v1/items":        "/items",
 		"/api/items":       "/items",
 		"/api%2Fitems":     "/items",
+		"/items%0A":        "/items",
 		"/items%2F1":       "/items/{id}",
 		"/items/1%2Fparts": "/items/{id}/parts",
 		"/items/a%2Fb":     "/items/{id}",
@@ -125,7 +126,8 @@ func TestARequestMustBeValidWithAndWithoutPathParameters(t *testing.T) {
 			t.Errorf("%s is valid: %v, want %v", path, got, want)
 		}
 	}
-	if d.Formats("POST", "/any/other;x") == nil || d.Formats("POST", "/any/list;x") != nil {
+	if d.Formats("POST", "/any/other;x") == nil || d.Formats("POST", "/any/list;x") != nil ||
+		d.Formats("POST", "/any/list%0A") != nil {
 		t.Error("a path must have the formats of an operation only if all its readings lead there")
 	}
 }
