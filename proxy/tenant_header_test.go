@@ -44,10 +44,11 @@ routes:
 }
 
 func TestOperatorsMaySetXTenantIDBesideARenamedTenantHeader(t *testing.T) {
-	g := newAsking(t, "", `  - {path: /set, service: app, request: {headers: {set: {X-Tenant-ID: "{tenant}"}}}}
+	g := newAsking(t, "", "")
+	renamed := strings.Replace(g.text, "tenant_header: {", "tenant_header: {name: X-Org-ID, ", 1) + `
+  - {path: /set, service: app, request: {headers: {set: {X-Tenant-ID: "{tenant}"}}}}
   - {path: /added, service: app, request: {headers: {add: {X-Tenant-ID: "{tenant}"}}}}
-`)
-	renamed := strings.Replace(g.text, "tenant_header: {", "tenant_header: {name: X-Org-ID, ", 1)
+`
 	check := func(path, want string) {
 		t.Helper()
 		h := g.get(path, "Authorization: "+g.token(issuer.Claims{Tenant: "acme"}), "X-Tenant-ID: forged",
