@@ -63,7 +63,8 @@ waf: {bans: [{target: "path=/files/secret/*", reason: private, until: 2999-01-01
 		}
 	}
 	for target, want := range map[string]int{
-		"/files/../admin/x": 401, "//admin/x": 401, "/%61dmin/x": 401, "/admin;a=b/x": 401, "/admin%2Fx": 401, "/admin%0D": 401,
+		"/files/../admin/x": 401, "//admin/x": 401, "/%61dmin/x": 401, "/admin;a=b/x": 401, "/admin%2Fx": 401,
+		"/admin%0D": 401, "/admin%0A": 400,
 		"/adm%09in/x": 401, "/users/me%1F": 401, "/files/a%00": 400, "/files/.%09./admin": 400, "/files/..;/admin": 400,
 	} {
 		if status, got := g.sendPath(target); status != want {

@@ -47,7 +47,7 @@ func TestOperatorsMaySetXTenantIDBesideARenamedTenantHeader(t *testing.T) {
 	g := newAsking(t, "", "")
 	renamed := strings.Replace(g.text, "tenant_header: {", "tenant_header: {name: X-Org-ID, ", 1) + `
   - {path: /set, service: app, request: {headers: {set: {X-Tenant-ID: "{tenant}"}}}}
-  - {path: /added, service: app, request: {headers: {add: {X-Tenant-ID: "{tenant}"}}}}
+  - {path: /fixed, service: app, set_headers: {X-Tenant-ID: shop}}
 `
 	check := func(path, want string) {
 		t.Helper()
@@ -59,7 +59,7 @@ func TestOperatorsMaySetXTenantIDBesideARenamedTenantHeader(t *testing.T) {
 	}
 	g.apply(renamed)
 	check("/set", "acme")
-	check("/added", "acme")
+	check("/fixed", "shop")
 	check("/asked", "")
 	g.apply(strings.Replace(renamed, "service: decider, ", "service: decider, copy_headers: [X-Tenant-ID]", 1))
 	check("/asked", "7")

@@ -21,6 +21,12 @@ func newDomainFixture(t *testing.T, visitors, sections string) *fixture {
 	return g
 }
 
+func (f *fixture) hasMetricOf(tenant string) bool {
+	var metrics strings.Builder
+	f.deps.Metrics.WriteTo(&metrics)
+	return strings.Contains(metrics.String(), fmt.Sprintf("tenant=%q", tenant))
+}
+
 const visitedRoutes = `
 tiers: {standard: {requests: 5}}
 limits: {anonymous: {requests: 2}}
@@ -53,17 +59,18 @@ func TestAVisitorOfADomainIsAnAnonymousCaller(t *testing.T) {
 					i, visitors, c.got.StatusCode, c.got.Header, c.got.body, c.want)
 			}
 		}
-		var metrics strings.Builder
-		lines := g.lines()
-		g.deps.Metrics.WriteTo(&metrics)
-		for what, text := range map[string]string{
-			"the log":  strings.ReplaceAll(fmt.Sprint(lines), "acme.test", ""),
-			"usage":    fmt.Sprint(g.deps.Usage.Collect()),
-			"a metric": metrics.String(),
-		} {
-			if strings.Contains(text, `"acme"`) || strings.Contains(text, "tenant:acme") || strings.Contains(text, "{acme") {
-				t.Errorf("with %q, %s has the tenant acme: %s", visitors, what, text)
+		for _, line := range g.lines() {
+			if tenant, _ := line["tenant"].(string); tenant != "" {
+				t.Errorf("with %q, the log has %v, want no tenant", visitors, line)
 			}
+		}
+		for _, cell := range g.deps.Usage.Collect() {
+			if cell.Tenant != "" {
+				t.Errorf("with %q, the usage has %+v, want no tenant", visitors, cell)
+			}
+		}
+		if g.hasMetricOf("acme") {
+			t.Errorf("with %q, a metric has the tenant acme", visitors)
 		}
 	}
 }
@@ -101,6 +108,9 @@ func TestAStorefrontGetsTheTenantOfItsDomain(t *testing.T) {
 	cells := g.deps.Usage.Collect()
 	if len(cells) == 0 || cells[0].Tenant != "acme" {
 		t.Errorf("the usage is %+v, want that of acme", cells)
+	}
+	if !g.hasMetricOf("acme") {
+		t.Error("no metric has the tenant acme")
 	}
 }
 
@@ -140,7 +150,8 @@ routes:
 		}
 		g.UsePolicies([]store.Object{object(t, store.KindTenant, "acme", 2, store.Tenant{Suspended: "unpaid"})}, false)
 		for _, path := range []string{"/tenant", "/split"} {
-			if acme, globex := g.get(path, atAcme), g.get(path, atGlobex); acme.StatusCode != 403 || globex.StatusCode != 200 {
+			acme, globex := g.get(path, atAcme), g.get(path, atGlobex)
+			if acme.StatusCode != 403 || globex.StatusCode != 200 {
 				t.Errorf("%s with %q: got %d and %d, want 403 only at the suspended tenant's domain",
 					path, visitors, acme.StatusCode, globex.StatusCode)
 			}

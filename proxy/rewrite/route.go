@@ -34,8 +34,8 @@ func (r *Route) Writes(name string) bool { return r.written.Has(name) }
 // SetsTrace reports whether the route sets traceparent itself.
 func (r *Route) SetsTrace() bool { return r.setsTrace }
 
-// OperatorFields are the fields that services trust, so those of a client are dropped. Unlike [conf.GatewayFields], they
-// may come from any setting of an operator, and from an authorizer.
+// OperatorFields are the fields that services trust, so those of a client are dropped. Unlike [conf.GatewayFields],
+// they may come from any setting of an operator, and from an authorizer.
 var OperatorFields = fieldname.Patterns{
 	"Script-Name", "Path-Info", // gunicorn takes the path of a request from them
 	"X-Tenant-Id", // some services still read it when the tenant header has another name

@@ -54,6 +54,7 @@ routes:
   - {path: /api/*, service: app}
   - {path: /optional, service: app, auth: optional, request: {headers: {set: {X-Customer: "{tenant}"}}}}
   - {path: /members, service: app, auth: optional, tenants: [acme], request: {headers: {set: {X-Customer: member}}}}
+  - {path: /search, service: app, auth: none}
   - {path: /free, service: app, auth: none, visitors: tenant, cost: 0}
   - {path: /*, service: app, auth: none, visitors: tenant}
 logs: {access: {file: "{{.Dir}}/access.log"}}

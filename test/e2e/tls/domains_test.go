@@ -70,7 +70,7 @@ func TestCustomerDomainsFromAddToRequest(t *testing.T) {
 	if got, _, err := n.visit("api.acme.test", "/members"); err != nil || strings.HasSuffix(got, "member") {
 		t.Errorf("%q, %v; want the domain to open no route for its tenant", got, err)
 	}
-	for path, options := range map[string][]testkit.Option{"/api/items": {as("")}, "/optional": nil} {
+	for path, options := range map[string][]testkit.Option{"/api/items": {as("")}, "/optional": nil, "/search": nil} {
 		if got, _, err := n.visit("api.acme.test", path, options...); got != "200 tenant " {
 			t.Errorf("%s: %q, %v; want the service to get no tenant from the domain", path, got, err)
 		}
