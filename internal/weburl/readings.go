@@ -20,8 +20,8 @@ const (
 	DropPlainParameters
 	// DropControls removes all encoded control characters.
 	DropControls
-	// DropFinalControls removes those at the end. The others can fill a parameter: FastAPI reads
-	// /orgs/%0A/billing%0A as /orgs/{org}/billing.
+	// DropFinalControls removes those at the end. The others can fill a parameter: a service that trims the path reads
+	// /orgs/%0D/billing%0D as /orgs/{org}/billing.
 	DropFinalControls
 	// DropTabsAndLineEnds removes those that parsers of URLs drop.
 	DropTabsAndLineEnds
