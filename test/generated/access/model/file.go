@@ -65,7 +65,12 @@ func decideInFile(w World, r Request, c Caller) []Verdict {
 		otherLogin := slices.ContainsFunc(routes, func(other Route) bool {
 			return doorOf(w.File, other, r).login != d.login
 		})
-		if verified.Credential == "" || (verified.Credential == Session && otherLogin) {
+		ignoresCookie := slices.ContainsFunc(routes, func(other Route) bool {
+			return other.Auth != "none" && !slices.Contains(other.TokenFrom, "cookie")
+		})
+		unknownToOthers := (verified.Credential == Session && otherLogin) ||
+			(verified.Credential == CookieToken && ignoresCookie)
+		if verified.Credential == "" || unknownToOthers {
 			// The manual does not say whether a caller is asked to log in or gets the next route, if only one of
 			// the two routes knows it.
 			verdicts = append(verdicts, reject("tenants or tiers")...)
