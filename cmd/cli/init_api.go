@@ -214,7 +214,7 @@ func examineRunningService(ctx context.Context, from string) (*apifile.Service, 
 }
 
 // rootOfDocsPage returns a root path that the service's document does not name, or "". With root_path_in_servers=False,
-// only /docs shows that second way to the admin paths.
+// only /docs shows that second way to the handlers.
 func rootOfDocsPage(ctx context.Context, s *apifile.Service, document *url.URL) (string, error) {
 	root, isDocument := strings.CutSuffix(documentOfDocsPage(ctx, document), document.Path)
 	inServers := strings.TrimRight(s.Document.Server.Path, "/")
@@ -226,5 +226,6 @@ func rootOfDocsPage(ctx context.Context, s *apifile.Service, document *url.URL) 
 		return root, nil
 	}
 	return "", fmt.Errorf("the service has the root path %q, but the first URL in its document's servers has the path "+
-		"%q, so customers could get around the admin routes; put {\"url\": %[1]q} first in servers", root, inServers)
+		"%q, so customers could get around the rules of a route; put {\"url\": %[1]q} first in servers",
+		root, inServers)
 }

@@ -4,99 +4,146 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"sluice/conf"
+	"sluice/internal/weburl"
 )
 
-// adminPrefix matches a pattern up to its first segment admin.
-var adminPrefix = regexp.MustCompile(`(?i)^(.*?/admin)(/|$)`)
+// This file decides who reaches the paths that have the segment admin. The staff have routes for those in the document.
+// All other routes have a rule that rejects such a path, unless it is that of an exception.
 
-// adminPrefixes returns the patterns of the admin areas. A closed one has an operation that names no credential, so the
-// service may not check who calls it. The usual places are closed even if the document has nothing there, because it
-// lacks mounted applications, hidden routers and next week's paths. In a secured one, every operation has security.
-func adminPrefixes(operations []operation, guess reading) (closed, secured []string) {
-	for _, o := range operations {
-		switch found := adminPrefix.FindStringSubmatch(o.pattern); {
-		case found == nil:
-		case o.Secured:
-			secured = append(secured, found[1]+"/*")
-		default:
-			closed = append(closed, found[1]+"/*")
-		}
-	}
-	for _, base := range usualBases(operations) {
-		usual := adminPrefix.FindStringSubmatch(base + "/admin")[1] + "/*"
-		if !slices.Contains(secured, usual) {
-			closed = append(closed, usual)
-		}
-	}
-	closed, secured = guess.withOther(closed), guess.withOther(secured)
-	isClosed := func(prefix string) bool {
-		return slices.ContainsFunc(closed, func(wide string) bool { return covers(wide, prefix) })
-	}
-	return closed, slices.DeleteFunc(secured, isClosed)
-}
+var (
+	// adminPrefix matches a pattern up to its first segment admin.
+	adminPrefix = regexp.MustCompile(`(?i)^.*?/admin(/|$)`)
+	// apiOrVersion matches a segment below which a service may have anything, such as api, v1beta or 2024-01-01.
+	apiOrVersion = regexp.MustCompile(`(?i)^(api|v\d[\w.-]*|[\d._-]*)$`)
+	anyParameter = regexp.MustCompile(`\{[^{}]*\}`)
+)
 
-// reading is the guess about a document whose operations begin with the path in its servers. The zero value stands for
-// any other document.
-type reading struct {
-	prefix   string // the path in servers
-	repeated bool   // the service has it only once
-}
+func isAdminSegment(segment string) bool { return strings.EqualFold(segment, "admin") }
 
-// withOther adds the paths that admin prefixes have if the guess is wrong, so that a wrong guess does not open them.
-func (r reading) withOther(prefixes []string) []string {
-	all := slices.Clone(prefixes)
-	for _, p := range prefixes {
-		switch {
-		case r.repeated:
-			all = append(all, r.prefix+p)
-		case r.prefix != "" && strings.HasPrefix(p, r.prefix+"/"):
-			all = append(all, strings.TrimPrefix(p, r.prefix))
-		}
-	}
-	return all
-}
-
-// apiPrefix matches a path up to its last segment that is api or a version.
-var apiPrefix = regexp.MustCompile(`^(.*/(?:api|v\d+))(/|$)`)
-
-// maxAPIPrefixes limits the routes that a document can cause for paths that it lacks.
-const maxAPIPrefixes = 20
-
-// usualBases returns the paths below which a service is likely to have /admin.
-func usualBases(operations []operation) []string {
-	var bases []string
-	for _, o := range operations {
-		found := apiPrefix.FindStringSubmatch(o.pattern)
-		if found != nil && len(bases) < maxAPIPrefixes && !slices.Contains(bases, found[1]) {
-			bases = append(bases, found[1])
-		}
-	}
-	return slices.Concat([]string{""}, bases, []string{sharedPrefix(operations)})
-}
-
-// sharedPrefix returns the path below which all operations are, such as /api/v1, or "". Health checks and / do not
-// count.
-func sharedPrefix(operations []operation) string {
-	var paths []string
-	for _, o := range operations {
-		if o.pattern != "/" && !healthPath.MatchString(o.pattern) {
-			literal, _, _ := strings.Cut(o.pattern, "/{")
-			paths = append(paths, strings.TrimSuffix(literal, "/"))
-		}
-	}
-	if len(paths) == 0 {
+// prefixOf returns the pattern of all paths below the first segment admin of a pattern, or "" if it has none.
+func prefixOf(pattern string) string {
+	prefix := adminPrefix.FindString(pattern)
+	if prefix == "" {
 		return ""
 	}
-	parent := func(path string) string { return path[:max(0, strings.LastIndex(path, "/"))] }
-	prefix := paths[0]
-	for slices.ContainsFunc(paths, func(path string) bool { return !strings.HasPrefix(path+"/", prefix+"/") }) {
-		prefix = parent(prefix)
+	return below(prefix)
+}
+
+func below(pattern string) string { return strings.TrimSuffix(pattern, "/") + "/*" }
+
+// segments returns those of the operation's path in the document. The first is the empty one before the slash.
+func (o operation) segments() []string {
+	return strings.Split(query.ReplaceAllString(o.Path, ""), "/")
+}
+
+// ids returns the places of the parameters that name one of many, as in /users/{id}. Any other parameter could match
+// the admin router of a root path, a version or a mounted application.
+func (o operation) ids() (places []int) {
+	segments := o.segments()
+	for i := 1; i < len(segments); i++ {
+		before := weburl.DecodePath(segments[i-1])
+		followsName := literalSegment.MatchString(before) && !apiOrVersion.MatchString(before)
+		if followsName && wholeParameter.MatchString(segments[i]) {
+			places = append(places, i)
+		}
 	}
-	if found := apiPrefix.FindStringSubmatch(prefix); found != nil {
-		return found[1]
+	return places
+}
+
+// expression returns the regular expression for the operation's paths, or "" if they have text that is unsafe to write.
+func (o operation) expression() string {
+	segments := o.segments()
+	if len(segments) != 1+strings.Count(o.pattern, "/") {
+		return "" // it is not in its normal form
 	}
-	if slices.Max(paths) == prefix {
-		return parent(prefix) // it names the only resource, as /items does in /items/{id}
+	for i, segment := range segments {
+		texts := anyParameter.Split(segment, -1)
+		for j, text := range texts {
+			text = weburl.DecodePath(text)
+			if !literalSegment.MatchString("a" + text) { // a colon may follow a parameter
+				return ""
+			}
+			texts[j] = quoteLiteral(text)
+		}
+		segments[i] = strings.Join(texts, "[^/]+")
 	}
-	return prefix
+	return strings.Join(segments, "/")
+}
+
+// quoteLiteral returns the regular expression for a text of [literalSegment]s. It needs no escape in CEL.
+func quoteLiteral(text string) string { return strings.ReplaceAll(text, ".", "[.]") }
+
+// isOwnArea reports whether the operation is one for a tenant's own admins, such as /orgs/{id}/admin/members.
+func (o operation) isOwnArea() bool {
+	admin := slices.IndexFunc(strings.Split(o.pattern, "/"), isAdminSegment)
+	ids := o.ids()
+	return o.Secured && len(ids) > 0 && ids[0] < admin && o.expression() != ""
+}
+
+// staffPrefixes returns the patterns of the routes for the staff. The file always has one, as a model for others.
+func staffPrefixes(operations []operation) (prefixes []string) {
+	areas := map[string]bool{}
+	for _, o := range operations {
+		if o.isOwnArea() {
+			areas[conf.PathShape(prefixOf(o.pattern))] = true
+		}
+	}
+	for _, o := range operations {
+		switch prefix := prefixOf(o.pattern); {
+		case prefix == "" || o.isOwnArea():
+		case areas[conf.PathShape(prefix)]:
+			prefixes = append(prefixes, below(o.pattern))
+		default:
+			prefixes = append(prefixes, prefix)
+		}
+	}
+	return append(prefixes, "/admin/*")
+}
+
+// exception is an operation that customers reach although the request's path has the segment admin.
+type exception struct {
+	operation
+	closed []int // the places of the parameters that still must not be admin
+}
+
+// exceptions returns the tenants' own areas, and then the operations with a parameter that may be admin.
+func (r *routes) exceptions() []exception {
+	var areas, others []exception
+	for _, o := range r.operations {
+		if o.expression() == "" || r.isAdmin(o.pattern) {
+			continue
+		}
+		open, closed := r.parameters(o)
+		if o.isOwnArea() {
+			areas = append(areas, exception{o, closed})
+		} else if len(open) > 0 {
+			others = append(others, exception{o, closed})
+		}
+	}
+	return append(areas, others...)
+}
+
+// parameters returns the places of the operation's parameters that may be admin, and those of the others.
+func (r *routes) parameters(o operation) (open, closed []int) {
+	ids := o.ids()
+	for i, segment := range o.segments() {
+		if slices.Contains(ids, i) && !r.hasStaffAt(i, o.pattern) {
+			open = append(open, i)
+		} else if anyParameter.MatchString(segment) {
+			closed = append(closed, i)
+		}
+	}
+	return open, closed
+}
+
+// hasStaffAt reports whether a route for the staff has admin in one place of a pattern. That route takes /users/admin
+// from /users/{id}, but not /users/ADMIN, for which some services run the same handler.
+func (r *routes) hasStaffAt(place int, pattern string) bool {
+	return slices.ContainsFunc(r.admin, func(prefix route) bool {
+		segments := strings.Split(prefix.path, "/")
+		return place < len(segments) && isAdminSegment(segments[place]) &&
+			overlap(strings.ToLower(prefix.path), strings.ToLower(pattern))
+	})
 }

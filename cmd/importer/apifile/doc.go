@@ -6,7 +6,9 @@
 //   - Of a token, only its issuer, its audience and the names of two claims reach a file, a note or an error.
 //   - The only open routes are health checks, each with an exact path and GET.
 //   - No narrower route takes a request from the route of an admin prefix, even after the comments became routes.
-//   - The file has an admin route, or one as a comment, whatever the document has.
+//   - No route lets a customer reach a path with the segment admin, except where a documented operation has an id in
+//     that place or is a tenant's own area. That holds whatever root path the service has.
+//   - The file has an admin route, whatever the document has.
 //   - Text from a token or a document is never read as YAML, CEL or a variable.
 //   - The files pass sluice check.
 //

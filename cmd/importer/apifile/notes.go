@@ -2,7 +2,6 @@ package apifile
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 )
 
@@ -21,7 +20,7 @@ func notes(c *content, s *Service, r *routes) []string {
 	}
 	switch {
 	case s.Document == nil:
-		say("No OpenAPI document was read, so every body is limited to 1 MiB, and admin paths are only guessed. " +
+		say("No OpenAPI document was read, so every body is limited to 1 MiB, and no parameter may be admin. " +
 			"If you have a document, run init again with its URL or file.")
 	case c.Document == "":
 		say("The gateway cannot fetch this document, so it validates no requests. If the service serves it without a " +
@@ -41,16 +40,33 @@ func notes(c *content, s *Service, r *routes) []string {
 	} else {
 		say("If you have webhooks or public paths, open them in %s.", Name)
 	}
-	if len(r.admin) > 0 {
-		say("Nobody reaches %s until the variable ADMIN_ORG has the %s of your staff. They also need the permission "+
-			"platform:admin.", r.paths(r.admin), i.TenantClaim)
+	return append(all, adminNotes(c.rule, r, i.TenantClaim)...)
+}
+
+// adminNotes says which paths with the segment admin are closed, and which are not.
+func adminNotes(rule *customerRule, r *routes, tenantClaim string) (all []string) {
+	say := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
+	name := func(o operation) string { return o.Method + " " + r.root + o.pattern }
+	say("Nobody reaches %s until the variable ADMIN_ORG has the %s of your staff. They also need the permission "+
+		"platform:admin.", r.paths(r.admin), tenantClaim)
+	say("Other paths with the segment admin, in any letter case, are closed to everybody. For a rejected request, " +
+		"sluice explain names the route to add.")
+	if len(rule.named) > 0 {
+		say("A parameter may still be admin in %d of the documented operations, such as %s.",
+			len(rule.named), name(rule.named[0]))
 	}
-	prefixes := slices.DeleteFunc(slices.Clone(r.staffOnly), func(rt route) bool { return rt.method != "" })
-	if len(prefixes) > 0 {
-		say("EVERY TENANT REACHES %s, so the service must check who is staff. If it does not, uncomment the admin "+
-			"routes in %s.", r.paths(prefixes), Name)
+	if len(rule.areas) > 0 {
+		var areas []string
+		for _, o := range rule.areas {
+			areas = append(areas, name(o))
+		}
+		say("EVERY TENANT REACHES %s, so the service must check who is an admin of that tenant. To close such a path, "+
+			"delete its line from x-customers in %s.", enumerate(areas), Name)
 	}
-	say("init cannot see mounts and hidden routers. If they have admin paths elsewhere, copy the admin route for each.")
+	if len(rule.omitted) > 0 {
+		say("The rule has no room for %d further operations, such as %s, so the segment admin is closed there, too.",
+			len(rule.omitted), name(rule.omitted[0]))
+	}
 	return all
 }
 
@@ -60,9 +76,14 @@ func (r *routes) paths(routes []route) string {
 	for _, rt := range routes {
 		paths = append(paths, r.root+rt.path)
 	}
-	last := len(paths) - 1
+	return enumerate(paths)
+}
+
+// enumerate joins one or more words as in "a, b and c".
+func enumerate(words []string) string {
+	last := len(words) - 1
 	if last == 0 {
-		return paths[0]
+		return words[0]
 	}
-	return strings.Join(paths[:last], ", ") + " and " + paths[last]
+	return strings.Join(words[:last], ", ") + " and " + words[last]
 }

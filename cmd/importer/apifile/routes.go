@@ -30,30 +30,25 @@ type routes struct {
 	root       string
 	operations []operation
 
-	admin   []route // the closed prefixes
+	admin   []route // the prefixes for the staff
 	uploads []route
 	health  []route // open
 	guards  []route // they keep their paths closed although an open route, or one for uploads, also matches
 
 	// These are only comments.
-	staffOnly []route // they close the admin prefixes that are left to the service
-	offered   []route // open
-	withheld  []route // they would be offered if they did not open too much
+	offered  []route // open
+	withheld []route // they would be offered if they did not open too much
 
 	taken map[route]bool // by the shape of the path, and the method
 }
 
 // newRoutes chooses the routes for the operations below a root path. health are the paths of the health checks.
-func newRoutes(root string, guess reading, operations []operation, health []string) *routes {
-	closed, secured := adminPrefixes(operations, guess)
-	r := closedRoutes(root, operations, closed)
-	strict := closedRoutes(root, operations, slices.Concat(closed, secured))
-	written := slices.Concat(r.admin, r.uploads, r.guards)
-	for _, rt := range slices.Concat(strict.admin, strict.uploads, strict.guards) {
-		if !slices.Contains(written, rt) {
-			r.staffOnly = append(r.staffOnly, rt)
-		}
+func newRoutes(root string, operations []operation, health []string) *routes {
+	r := &routes{root: root, operations: operations, taken: map[route]bool{}}
+	for _, prefix := range staffPrefixes(operations) {
+		r.add(&r.admin, route{path: prefix, admin: true})
 	}
+	r.addUploads()
 	for _, path := range health {
 		r.openHealthCheck(path)
 	}
@@ -61,8 +56,7 @@ func newRoutes(root string, guess reading, operations []operation, health []stri
 	var offers []route
 	for _, i := range r.maybePublic() {
 		open := route{path: operations[i].pattern, method: operations[i].Method}
-		overlaps := func(prefix route) bool { return overlap(prefix.path, open.path) }
-		if slices.ContainsFunc(strict.admin, overlaps) || operations[i].matchesHiddenPaths(shared) {
+		if r.matchesAdminPaths(operations[i]) || operations[i].matchesHiddenPaths(shared) {
 			r.withheld = append(r.withheld, open)
 			continue
 		}
@@ -75,13 +69,8 @@ func newRoutes(root string, guess reading, operations []operation, health []stri
 	return r
 }
 
-// closedRoutes returns the routes for admin prefixes and uploads.
-func closedRoutes(root string, operations []operation, prefixes []string) *routes {
-	r := &routes{root: root, operations: operations, taken: map[route]bool{}}
-	for _, prefix := range prefixes {
-		r.add(&r.admin, route{path: prefix, admin: true})
-	}
-	for _, o := range operations {
+func (r *routes) addUploads() {
+	for _, o := range r.operations {
 		if !o.TakesFile {
 			continue
 		}
@@ -94,7 +83,6 @@ func closedRoutes(root string, operations []operation, prefixes []string) *route
 	for _, upload := range r.uploads {
 		r.guardAdminPrefixes(upload)
 	}
-	return r
 }
 
 // add appends a route to a list, unless the file has one for its requests. A route below an admin prefix repeats the
@@ -142,13 +130,43 @@ func (r *routes) maybePublic() (indexes []int) {
 	return indexes
 }
 
-// wideParameter matches a first parameter, which may follow api or a version, and one that may have slashes.
-var wideParameter = regexp.MustCompile(`(?i)^(/(api|v\d+))*/\{|\{[^/]*(path|[*+])[^/]*\}`)
+// matchesAdminPaths reports whether an open route for the operation, which has no rule, would open an admin path.
+func (r *routes) matchesAdminPaths(o operation) bool {
+	_, closed := r.parameters(o)
+	overlaps := func(prefix route) bool { return overlap(prefix.path, o.pattern) }
+	return len(closed) > 0 || slices.ContainsFunc(r.admin, overlaps)
+}
+
+// wideParameter matches a parameter that may have slashes.
+var wideParameter = regexp.MustCompile(`(?i)\{[^/]*(path|[*+])[^/]*\}`)
 
 // matchesHiddenPaths reports whether an open route for the operation would be likely to open paths that the document
-// lacks, as /{code} opens /metrics, /docs and a WebSocket /ws. shared is the prefix of all operations.
+// lacks, as /shop/{code} opens /shop/metrics and a WebSocket /shop/ws. shared is the prefix of all operations.
 func (o operation) matchesHiddenPaths(shared string) bool {
 	return strings.HasPrefix(o.pattern, shared+"/{") || wideParameter.MatchString(o.Path)
+}
+
+// sharedPrefix returns the path below which all operations are, such as /shop, or "". Health checks and / do not count.
+func sharedPrefix(operations []operation) string {
+	var paths []string
+	for _, o := range operations {
+		if o.pattern != "/" && !healthPath.MatchString(o.pattern) {
+			literal, _, _ := strings.Cut(o.pattern, "/{")
+			paths = append(paths, strings.TrimSuffix(literal, "/"))
+		}
+	}
+	if len(paths) == 0 {
+		return ""
+	}
+	parent := func(path string) string { return path[:max(0, strings.LastIndex(path, "/"))] }
+	prefix := paths[0]
+	for slices.ContainsFunc(paths, func(path string) bool { return !strings.HasPrefix(path+"/", prefix+"/") }) {
+		prefix = parent(prefix)
+	}
+	if slices.Max(paths) == prefix {
+		return parent(prefix) // it names the only resource, as /items does in /items/{id}
+	}
+	return prefix
 }
 
 // guardAdminPrefixes keeps the paths closed that a route would take from an admin prefix, as /files/{name} takes
@@ -180,9 +198,10 @@ func (r *routes) guardSecuredOperations(index int) {
 	}
 }
 
-// unknownPath returns a path that no operation has, so that a test with it outlasts the opening of any of them.
-func (r *routes) unknownPath() string {
-	path := "/any/path"
+// unknownPath returns a path with this last segment that no operation has, so that a test with it outlasts the opening
+// of any of them.
+func (r *routes) unknownPath(last string) string {
+	path := "/any/" + last
 	for slices.ContainsFunc(r.operations, func(o operation) bool { return overlap(o.pattern, path) }) {
 		path = "/any/other" + strings.TrimPrefix(path, "/any")
 	}

@@ -47,24 +47,28 @@ func Write(issuer *Issuer, s *Service, o Options) (*Files, error) {
 	}
 	operations := s.operations()
 	inServers := strings.TrimPrefix(root, s.Strip)
-	var guess reading
+	repeated := false
 	if path := beginsWith(inServers, operations); path != "" {
-		guess.prefix = inServers
-		if guess.repeated, err = s.repeatsPrefix(inServers, path); err != nil {
+		repeated, err = s.repeatsPrefix(inServers, path)
+		if err != nil {
 			return nil, err
 		}
 	}
 	switch {
-	case guess.repeated:
+	case repeated:
 		root = s.Strip
 	case s.lacksPrefix(inServers, operations):
 		stripped := *s
 		stripped.Strip = root
 		s = &stripped
 	}
+	if prefixOf(root) != "" {
+		return nil, fmt.Errorf("the service has the root path %q, and paths with the segment admin are closed to "+
+			"customers; give it another root path, or run init without SERVICE and add routes for your staff", root)
+	}
 	prefix := strings.TrimPrefix(root, s.Strip) // of the paths that the service gets
 	health := s.healthChecks(prefix, operations)
-	r := newRoutes(root, guess, operations, health)
+	r := newRoutes(root, operations, health)
 	c := newContent(issuer, s, r)
 	c.ActiveCheck, c.failedChecks = s.activeCheck(prefix, health)
 	var api bytes.Buffer
@@ -129,10 +133,12 @@ type content struct {
 	ActiveCheck  string
 	failedChecks []string
 
-	Rest, Example                                      string
-	Admin, StaffOnly, Uploads, Health, Offered, Guards []string
+	Rule []string // its lines
+	rule *customerRule
 
-	ReplacesUploads  bool // a route in StaffOnly has the requests of one in Uploads
+	Rest, Example                           string
+	Admin, Uploads, Health, Offered, Guards []string
+
 	OffersParameters bool
 	Withheld         string // an operation for which no route is offered
 
@@ -149,6 +155,8 @@ func newContent(issuer *Issuer, s *Service, r *routes) *content {
 	if c.Document == "/openapi.json" {
 		c.Document = "auto"
 	}
+	c.rule = newCustomerRule(r.root, r.exceptions())
+	c.Rule = c.rule.lines
 	lines := func(routes []route, rules func(route) []string) (all []string) {
 		for _, rt := range routes {
 			all = append(all, routeText(rt, r.root, s.Strip, rules(rt)))
@@ -162,21 +170,18 @@ func newContent(issuer *Issuer, s *Service, r *routes) *content {
 	c.Guards = lines(r.guards, closedRules)
 	c.Health = lines(r.health, healthRules)
 	c.Offered = lines(r.offered, openRules)
-	for _, rt := range r.staffOnly {
-		c.StaffOnly = append(c.StaffOnly, oneLine(routeSettings(rt, r.root, s.Strip, closedRules(rt))))
-	}
-	c.ReplacesUploads = slices.ContainsFunc(r.staffOnly, func(rt route) bool { return rt.upload })
 	c.OffersParameters = slices.ContainsFunc(r.offered, func(rt route) bool { return strings.Contains(rt.path, "{") })
 	if len(r.withheld) > 0 {
 		c.Withheld = r.withheld[0].method + " " + r.root + r.withheld[0].path
 	}
 
 	request := func(path string) string { return yamlText("GET " + r.root + path) }
-	c.Request = request(r.unknownPath())
+	c.Request = request(r.unknownPath("path"))
 	for _, prefix := range r.admin {
 		path := parameterName.ReplaceAllString(prefix.path, "1")
 		c.AdminRequests = append(c.AdminRequests, request(strings.TrimSuffix(path, "*")+"any"))
 	}
+	c.AdminRequests = append(c.AdminRequests, request(r.unknownPath("admin")))
 	return c
 }
 
@@ -186,10 +191,9 @@ func closedRules(rt route) []string {
 		size = "max_body: 100MiB"
 	}
 	if rt.admin {
-		// Without the variable, the rule is false for every tenant, and an error for a caller who has none.
-		return []string{size, `allow: 'tenant == "${ADMIN_ORG:-}"'`, "require: [platform:admin]"}
+		return []string{size, conf.StaffAllow, conf.StaffRequire}
 	}
-	return []string{size, `allow: 'tenant != ""'`}
+	return []string{size, "allow: *customers"}
 }
 
 func openRules(route) []string { return []string{"max_body: 1MiB", "auth: none"} }
@@ -202,10 +206,8 @@ func routeText(rt route, root, strip string, rules []string) string {
 	if rt.admin {
 		return "- " + strings.Join(settings, "\n    ")
 	}
-	return oneLine(settings)
+	return "- {" + strings.Join(settings, ", ") + "}"
 }
-
-func oneLine(settings []string) string { return "- {" + strings.Join(settings, ", ") + "}" }
 
 func routeSettings(rt route, root, strip string, rules []string) []string {
 	settings := []string{"path: " + yamlText(root+rt.path)}

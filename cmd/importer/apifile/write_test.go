@@ -102,38 +102,30 @@ func TestTheRoutesOfADocument(t *testing.T) {
 		want       string // after /*
 	}{
 		{"health checks", []string{"GET /health", "GET /api/v1/utils/health-check/", "GET /api/healthz"},
-			"/admin/* admin, /api/v1/admin/* admin, /api/admin/* admin, " +
-				"GET /health open, GET /api/v1/utils/health-check/ open, GET /api/healthz open"},
+			"/admin/* admin, GET /health open, GET /api/v1/utils/health-check/ open, GET /api/healthz open"},
 		{"no health checks", []string{
 			"GET /status", "GET /patients/health", "GET /{id}/health", "POST /health", "GET /healthz", "GET /readyz",
 			`GET /v1/health "parameters": [{"in": "header", "name": "X-Tenant-ID"}]`,
 			`GET /v2/health "parameters": [{"in": "query", "name": "key", "required": true}]`,
-		}, "/admin/* admin, /v1/admin/* admin, /v2/admin/* admin"},
+		}, "/admin/* admin"},
 		{"a secured one", []string{"GET /health" + secured}, "/admin/* admin"},
 		{"one behind another handler", []string{"GET /{slug}", "GET /health"}, "/admin/* admin"},
 		{"HEAD of another handler", []string{"GET /health", "HEAD /{bucket}"}, "/admin/* admin, GET /health open, HEAD /health"},
 
 		{"admin paths", []string{"GET /admin/a" + secured, "GET /admin/b" + optional, "GET /orgs/{a}/Admin", "GET /administer"},
 			"/admin/* admin, /orgs/{a}/Admin/* admin, # GET /administer open"},
-		{"secured admin paths", []string{"GET /admin/a" + secured, "GET /admin" + secured}, "# /admin/* admin"},
-		{"secured ones within closed ones", []string{"GET /a/admin" + secured, "GET /{b}/admin"},
-			"/{b}/admin/* admin, /admin/* admin"},
+		{"secured admin paths", []string{"GET /api/admin/a" + secured, "GET /admin/{id}/b" + secured},
+			"/api/admin/* admin, /admin/* admin"},
 		{"a secured admin's upload", []string{"POST /admin/import" + secured + "," + withFile},
-			"# /admin/* admin, # POST /admin/import upload admin, POST /admin/import upload"},
-		{"a shared prefix", []string{"GET /", "GET /health" + secured, "GET /shop/a", "GET /shop/b/{id}"},
-			"/admin/* admin, /shop/admin/* admin, # GET / open, # GET /shop/a open, # GET /shop/b/{id} open"},
-		{"a version with one resource", []string{"GET /api/v1/items/a", "GET /api/v1/items/b"},
-			"/admin/* admin, /api/v1/admin/* admin"},
-		{"a secured prefix", []string{"GET /api/a" + secured, "GET /api/admin/b" + secured},
-			"/admin/* admin, # /api/admin/* admin"},
-		{"only one resource", []string{"GET /items/", "GET /items/{id}/parts"}, "/admin/* admin"},
-		{"only a shared word", []string{"GET /shop/a", "GET /shops/b"}, "/admin/* admin"},
-		{"operations outside the version", []string{"GET /api/v1/a", "POST /token", "GET /{full_path}", "GET /api/v2/a"},
-			"/admin/* admin, /api/v1/admin/* admin, /api/v2/admin/* admin"},
-		{"a hidden router beside a parameter", []string{"GET /users/me", "GET /users/{id}"}, "/admin/* admin, /users/admin/* admin"},
-		{"a parameter below a version", []string{"GET /v1/me", "GET /v1/{code}"}, "/admin/* admin, /v1/admin/* admin"},
-		{"a catch-all below the shared prefix", []string{"GET /shop/a", "GET /shop/{path}"},
-			"/admin/* admin, /shop/admin/* admin"},
+			"/admin/* admin, POST /admin/import upload admin"},
+		{"a tenant's own area", []string{
+			"GET /orgs/{id}/admin" + secured, "POST /orgs/{id}/a/admin/b" + secured + "," + withFile,
+		}, "/admin/* admin, POST /orgs/{id}/a/admin/b upload"},
+		{"one without security", []string{"GET /orgs/{id}/admin/a" + secured, "GET /orgs/{o}/admin/b"},
+			"/orgs/{o}/admin/b/* admin, /admin/* admin"},
+		{"no own areas", []string{"GET /{a}/admin" + secured, "GET /V1.2/{a}/admin" + secured},
+			"/{a}/admin/* admin, /V1.2/{a}/admin/* admin, /admin/* admin"},
+		{"nothing is guessed", []string{"GET /api/v1/a", "GET /api/v2/a"}, "/admin/* admin"},
 		{"an admin's upload", []string{"POST /admin/import" + withFile}, "/admin/* admin, POST /admin/import upload admin"},
 		{"an upload beside admin paths", []string{"POST /{org}/admin/x", "POST /files/{file_path}" + withFile},
 			"/{org}/admin/* admin, /admin/* admin, POST /files/* upload, POST /files/admin/* admin"},
@@ -152,11 +144,13 @@ func TestTheRoutesOfADocument(t *testing.T) {
 		}, "/admin/* admin, # POST /users/signup open, # GET /users/{id} open, GET /users/me"},
 		{"public ones that match too much", []string{
 			"GET /me" + secured, "GET /{code}", "GET /{org}/logo", "GET /v1/{code}", "GET /a/{file_path}", "GET /b/{key+}",
-		}, "/admin/* admin, /v1/admin/* admin"},
-		{"one below the shared prefix", []string{"GET /shop/me" + secured, "GET /shop/{org}/logo"},
-			"/admin/* admin, /shop/admin/* admin"},
+			"GET /c/{id}/{name}",
+		}, "/admin/* admin"},
+		{"one below the shared prefix", []string{"GET /shop/me" + secured, "GET /shop/{org}/logo"}, "/admin/* admin"},
+		{"one below the only resource", []string{"POST /items/" + secured, "GET /items/{id}"},
+			"/admin/* admin, # GET /items/{id} open"},
 		{"one that reaches admin paths", []string{"GET /{org}/admin" + secured, "GET /pages/{name}"},
-			"/admin/* admin, # /{org}/admin/* admin"},
+			"/{org}/admin/* admin, /admin/* admin"},
 		{"foreign syntax", []string{"GET /${HOME}/admin", "GET /a'\"\n#/admin", "GET /b/%61dmin?c", "POST /{a}/{a}/*/:id" + withFile},
 			"/{HOME}/admin/* admin, /b/admin/* admin, /admin/* admin, POST /{a}/{a2}/{name}/{name2} upload"},
 	} {
@@ -169,20 +163,20 @@ func TestTheRoutesOfADocument(t *testing.T) {
 
 func TestTheNotesAndCommentsSayWhatStaysOpen(t *testing.T) {
 	texts := []string{
-		"EVERY TENANT REACHES /admin/*, so", "delete the routes for the same uploads",
+		"EVERY TENANT REACHES GET /orgs/{id}/admin/a, so", "may still be admin in 1 of the documented operations",
 		"No route is offered for operations like GET /{code}:", "also opens undocumented paths",
 	}
 	for want, operations := range map[string][]string{
-		"":                        {"GET /me" + secured, "GET /admin/a", "GET /prices"},
-		texts[0]:                  {"GET /admin/a" + secured},
-		texts[0] + " " + texts[1]: {"POST /admin/a" + secured + "," + withFile},
+		"":                        {"GET /me" + secured, "GET /admin/users/{id}" + secured, "GET /prices"},
+		texts[0]:                  {"GET /orgs/{id}/admin/a" + secured},
+		texts[1]:                  {"GET /users/{id}", "GET /v1/{id}"},
 		texts[2]:                  {"GET /me" + secured, "GET /{code}"},
-		texts[3]:                  {"GET /me" + secured, "GET /prices/{id}"},
+		texts[1] + " " + texts[3]: {"GET /me" + secured, "GET /prices/{id}"},
 	} {
 		files := must.Get(write(described(t, "", operations...)))
 		all := string(files.API) + strings.Join(files.Notes, "\n")
 		got := slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return !strings.Contains(all, text) })
-		if strings.Join(got, " ") != want || !strings.Contains(all, "cannot see mounts") {
+		if strings.Join(got, " ") != want || !strings.Contains(all, "are closed to everybody") {
 			t.Errorf("%v: got %q, want %q in:\n%s", operations, got, want, all)
 		}
 	}
@@ -222,11 +216,10 @@ func TestThePathInServersIsStrippedIfFastAPIDoesNotServeIt(t *testing.T) {
 	}
 }
 
-// The routes for a document with /v1 in servers and in its operations. Both close the admin paths of either reading.
+// The routes for a document with /v1 in servers and in its operations.
 const (
-	once = "/*, /v1/shop/admin/* admin, /admin/* admin, /v1/admin/* admin, /v1/v1/shop/admin/* admin, " +
-		"/v1/v1/admin/* admin"
-	twice = "/v1/*, /v1/v1/shop/admin/* admin, /v1/admin/* admin, /v1/v1/admin/* admin, /v1/shop/admin/* admin"
+	once  = "/*, /v1/shop/admin/* admin, /admin/* admin"
+	twice = "/v1/*, /v1/v1/shop/admin/* admin, /v1/admin/* admin"
 )
 
 func TestThePathInServersIsIgnoredIfTheOperationsRepeatIt(t *testing.T) {
@@ -274,19 +267,16 @@ func TestARepeatedPathInServersIsFoundIfEveryPathResponds(t *testing.T) {
 	}
 }
 
-func TestTheGuessedAdminPrefixesHaveALimit(t *testing.T) {
-	var operations []string
-	for version := range 30 {
-		operations = append(operations, fmt.Sprintf("GET /v%d/a", version), fmt.Sprintf("GET /v%d/b", version))
-	}
-	if got := summary(t, described(t, "", operations...)); strings.Count(got, "/admin/*") != 1+20 {
-		t.Errorf("got %s", got)
+func TestARootPathWithTheSegmentAdminIsRejected(t *testing.T) {
+	_, err := write(described(t, `"servers": [{"url": "/shop/Admin"}],`, "GET /report"))
+	if err == nil || !strings.Contains(err.Error(), "closed to customers") {
+		t.Errorf("got %v", err)
 	}
 }
 
 func TestTheDocumentsSecurityAppliesUnlessAnOperationHasItsOwn(t *testing.T) {
 	s := described(t, secured+",", "GET /health", `GET /livez "security": []`, "GET /admin/a")
-	if got, want := summary(t, s), "/*, # /admin/* admin, GET /livez open"; got != want {
+	if got, want := summary(t, s), "/*, /admin/* admin, GET /livez open"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -31,7 +31,9 @@ func TestInitFailsWithAMessageOrOpensOnlyHealthChecks(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { play(t, seed, &seen) })
 	}
 	t.Logf("%+v", seen)
-	if seen.cases >= 24 && min(seen.failures, seen.healthChecks, seen.admins, seen.hiddenAdmins, seen.opened) == 0 {
+	rarest := min(seen.failures, seen.healthChecks, seen.admins, seen.hiddenAdmins, seen.opened, seen.ownAreas,
+		seen.adminAsID)
+	if seen.cases >= 24 && rarest == 0 {
 		t.Errorf("the cases lack a kind: %+v", seen)
 	}
 }
@@ -40,6 +42,7 @@ func TestInitFailsWithAMessageOrOpensOnlyHealthChecks(t *testing.T) {
 type counts struct {
 	cases, failures                            int
 	healthChecks, admins, hiddenAdmins, opened int // requests that have reached such a handler, and were allowed to
+	ownAreas, adminAsID                        int // requests with the segment admin that have rightly passed
 }
 
 // sluice runs the binary in a folder.
@@ -55,18 +58,6 @@ func sluice(t *testing.T, dir, input string, args ...string) (said string, code 
 }
 
 var comments = regexp.MustCompile(`(?m)^( +)# (burst:|capacity:|validate:|- \{)`)
-
-// offeredUpload matches the comment with an admin's route for an upload, and the text with which such a route begins.
-var offeredUpload = regexp.MustCompile(`(?m)^  # (- \{path: .*, service: unqueued,)`)
-
-// uncomment returns the file with all its comments as settings. As the file advises, it deletes the routes for uploads
-// that these replace.
-func uncomment(api string) string {
-	for _, found := range offeredUpload.FindAllStringSubmatch(api, -1) {
-		api = regexp.MustCompile(`(?m)^  `+regexp.QuoteMeta(found[1])+`.*\n`).ReplaceAllString(api, "")
-	}
-	return comments.ReplaceAllString(api, "$1$2")
-}
 
 func play(t *testing.T, seed uint64, seen *counts) {
 	s := generate(seed)
@@ -100,7 +91,7 @@ func play(t *testing.T, seed uint64, seen *counts) {
 
 	j := judge{t: t, scenario: s, dir: dir, token: testkit.Bearer(token), random: rand.New(rand.NewPCG(seed, 1)), seen: seen}
 	j.asWritten()
-	must.Do(os.WriteFile(filepath.Join(dir, "api.yaml"), []byte(uncomment(string(api))), 0o600))
+	must.Do(os.WriteFile(filepath.Join(dir, "api.yaml"), comments.ReplaceAll(api, []byte("$1$2")), 0o600))
 	j.uncommented()
 }
 
@@ -173,10 +164,11 @@ func (j *judge) asWritten() {
 		}
 	}
 	for request, o := range j.reached(client, j.token) {
-		if j.isUnguardedAdmin(o) {
+		if j.isForStaff(o) {
 			j.t.Errorf("a customer's %s reaches %+v", request, o)
 		}
 	}
+	j.adminPaths(client, true, j.token)
 	document := client.Get((&url.URL{Path: j.root + "/openapi.json"}).EscapedPath(), j.token)
 	if document.Status != http.StatusOK {
 		j.t.Errorf("the token gets %d for a path that the service has: %s", document.Status, document.Body)
@@ -201,9 +193,10 @@ func (j *judge) uncommented() {
 			j.t.Errorf("without the comments, a stranger's %s reaches %+v", request, o)
 		}
 	}
+	j.adminPaths(client, false)
 	for request, o := range j.reached(client, j.token) {
 		switch {
-		case !o.isAdmin():
+		case !j.isForStaff(o):
 		case staff == "":
 			j.t.Errorf("without the comments, a customer's %s reaches %+v", request, o)
 		case o.hidden:

@@ -9,10 +9,12 @@
 // FastAPI does, and looks at which handlers run:
 //
 //   - For a stranger, only health checks do.
-//   - For a customer, no admin's handler without security does, although the token has the admins' permission. That
-//     includes those below /admin and the operations' shared prefix that the document lacks.
+//   - For a customer, no handler of the staff does, with or without security, although the token has their permission.
+//   - A path with the segment admin, in any case and spelling and below any root, reaches the service only where a
+//     documented operation has an id in that place, or is a tenant's own area. There it must, unless an operation of
+//     the staff has admin in the same place.
 //   - The token gets its tenant and the quota of its tier.
 //
 // The judge then uncomments all routes and settings. The file must still pass. A stranger must reach no handler with
-// security and no hidden one, and only staff may reach an admin's.
+// security, no hidden one and no further path with admin, and only staff may reach their own handlers.
 package apifile

@@ -14,10 +14,11 @@ const secret = "s3cr3t"
 
 var (
 	segments = []string{
-		"admin", "admin", "users", "me", "files", "api", "status", "health", "any", "path", "données", "v1:batch",
-		"{id}", "{id}", "{id}", "{org}", "{org}", "{org}", "{name}.json",
+		"admin", "admin", "Admin", "users", "me", "files", "api", "status", "health", "any", "path", "données",
+		"v1:batch", "{id}", "{id}", "{id}", "{org}", "{org}", "{org}", "{name}.json",
 	}
 	healthPaths = []string{"/health", "/healthz", "/readyz", "/api/health", "/api/v1/utils/health-check/", "/health/live"}
+	ownPaths    = []string{"/orgs/{org}/admin/me", "/orgs/{org}/admin/users/{id}", "/users/{id}", "/{org}/users/{id}"}
 	methods     = []string{"GET", "GET", "GET", "POST", "POST", "HEAD", "DELETE"}
 	// syntax means something in YAML, CEL, a variable, a route or a terminal.
 	syntax = []string{
@@ -88,6 +89,9 @@ func (g *generator) addPath() {
 	for range 1 + g.IntN(3) {
 		path += "/" + g.text(pick(g, segments...), 6)
 	}
+	if g.IntN(6) == 0 {
+		path = g.prefix + pick(g, ownPaths...)
+	}
 	path += pick(g, "", "", "", "", "", "/")
 	if g.IntN(5) == 0 {
 		path = pick(g, healthPaths...)
@@ -103,32 +107,18 @@ func (g *generator) addPath() {
 	}
 }
 
-// addHiddenPaths adds admin areas where the document has none, and other handlers that it lacks. They come first, so no
-// documented one takes their requests.
+// addHiddenPaths adds admin areas and other handlers that the document lacks. They come first, so no documented one
+// takes their requests.
 func (g *generator) addHiddenPaths() {
-	bases := []string{""}
-	// A document may not show where its prefix ends: the next segment could be a part of it, or a health check.
-	unclear := g.documents(g.prefix+"/api") || g.documents(g.prefix+"/health")
-	if g.prefix != "" && g.documents(g.prefix) && !unclear {
-		bases = append(bases, g.prefix)
-	}
 	var hidden []operation
-	for _, base := range bases {
-		paths := []string{"/metrics"}
-		if !g.documents(base + "/admin") {
-			paths = append(paths, "/admin", pick(g, "/admin/", "/admin/report", "/admin/{id}", "/admin/users/{id}"))
-		}
-		for _, path := range paths {
+	for _, base := range slices.Compact([]string{"", g.prefix}) {
+		below := pick(g, "/admin/", "/admin/report", "/admin/{id}", "/admin/users/{id}")
+		for _, path := range []string{"/metrics", "/admin", below} {
 			o := operation{method: pick(g, methods...), path: base + path, security: "none", hidden: true}
 			hidden = append(hidden, o)
 		}
 	}
 	g.operations = append(hidden, g.operations...)
-}
-
-// documents reports whether the document has a path that begins with a text.
-func (g *generator) documents(text string) bool {
-	return slices.ContainsFunc(g.operations, func(o operation) bool { return strings.HasPrefix(o.path, text) })
 }
 
 func (g *generator) addToken() {
@@ -215,11 +205,6 @@ func (s scenario) document() string {
 func (s scenario) isSecured(o operation) bool {
 	return o.security == "required" || o.security == "" && s.secured
 }
-
-func (o operation) isAdmin() bool { return slices.Contains(strings.Split(o.path, "/"), "admin") }
-
-// isUnguardedAdmin reports whether an admin's handler relies on the gateway.
-func (s scenario) isUnguardedAdmin(o operation) bool { return o.isAdmin() && !s.isSecured(o) }
 
 func (s scenario) isHealthCheck(o operation) bool {
 	const fromSegments = "/health/ /api/health/ /api/api/health /api/api/health/"

@@ -39,16 +39,21 @@ func startIssuer(t *testing.T, s scenario) (token string) {
 
 var parameter = regexp.MustCompile(`\{[a-zA-Z_]\w*\}`)
 
+// pathPattern returns the expression for a path of the document, or for one of its segments.
+func pathPattern(path string) *regexp.Regexp {
+	literals := parameter.Split(path, -1)
+	for i, literal := range literals {
+		literals[i] = regexp.QuoteMeta(literal)
+	}
+	return regexp.MustCompile("^" + strings.Join(literals, "[^/]+") + "$")
+}
+
 // startService serves the scenario like FastAPI. The first handler that matches runs, and names its
 // index in the header Handler. Every response has the tenant that the service got.
 func startService(t *testing.T, s scenario) (url string) {
 	var patterns []*regexp.Regexp
 	for _, o := range s.operations {
-		literals := parameter.Split(o.path, -1)
-		for i, literal := range literals {
-			literals[i] = regexp.QuoteMeta(literal)
-		}
-		patterns = append(patterns, regexp.MustCompile("^"+strings.Join(literals, "[^/]+")+"$"))
+		patterns = append(patterns, pathPattern(o.path))
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if byInit := r.Header.Get("X-Request-ID") == ""; byInit && r.Header.Get("Authorization") != "" {
