@@ -67,6 +67,7 @@ func (x *Explainer) local(id string) *trace.Explanation {
 	e := trace.Explain(r, j, x.d.AccessLog.Redactor())
 	e.Node, e.Request = x.d.Config.Node.Name, x.d.AccessLog.Line(r)
 	e.Notes = append(e.Notes, x.d.Shadows.Explain(r)...) // not among the limits, which self-service shows
+	e.Notes = append(e.Notes, x.adminPathNotes(e.Request)...)
 	return e
 }
 
@@ -111,6 +112,7 @@ func (x *Explainer) fromLogs(ctx context.Context, id string) (e *trace.Explanati
 		}
 		e = trace.ExplainLine(page.Items[0])
 		e.Node = line.Node
+		e.Notes = append(e.Notes, x.adminPathNotes(page.Items[0])...)
 	}
 	return e, page.Missing, nil
 }

@@ -151,6 +151,9 @@ func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation
 	return x
 }
 
+// maxShownRule is where a note cuts a rule, in bytes, so that an explanation still fits into a response's header.
+const maxShownRule = 500
+
 // notes says in words what was decided.
 func (d *Decision) notes() (notes []string) {
 	verdict := string(d.Verdict)
@@ -168,11 +171,15 @@ func (d *Decision) notes() (notes []string) {
 	default:
 		notes = append(notes, fmt.Sprintf("%s %s it with %d, after %.1f ms", who, verdict, d.Status, millis(d.Took)))
 	}
+	rule := d.Rule
+	if len(rule) > maxShownRule {
+		rule = strings.ToValidUTF8(rule[:maxShownRule], "") + "…"
+	}
 	switch {
 	case d.RuleHolds:
-		notes = append(notes, "the route's rule allowed it: "+d.Rule)
-	case d.Rule != "":
-		notes = append(notes, "the route's rule rejected it: "+d.Rule)
+		notes = append(notes, "the route's rule allowed it: "+rule)
+	case rule != "":
+		notes = append(notes, "the route's rule rejected it: "+rule)
 	}
 	return notes
 }

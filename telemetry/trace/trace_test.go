@@ -247,3 +247,11 @@ func BenchmarkKeep(b *testing.B) {
 		})
 	}
 }
+
+func TestAnExplanationCutsALongRule(t *testing.T) {
+	rule := `tenant in ["` + strings.Repeat("é", 4000) + `"]`
+	notes := Explain(record("a"), &Request{Decision: Decision{Rule: rule}}, nil).Notes
+	if len(notes) != 1 || len(notes[0]) > 600 || !strings.HasSuffix(notes[0], "é…") {
+		t.Errorf("got %q", notes)
+	}
+}
