@@ -23,13 +23,12 @@ func TestFastAPIAndAuth0Organizations(t *testing.T) {
 	tutorial.Run(t, page+promises, auth0Placeholders(t, page), everyCommand)
 }
 
-// The guides say that production needs the root path that init has seen. Here, production also serves no document,
-// from which sluice could learn the root.
-func TestTheAdminPathIsClosedWithTheRootPathThatInitHasSeen(t *testing.T) {
+// Production serves no document here, from which sluice could learn the root. It has the root path that init has seen,
+// and then one that init cannot see.
+func TestTheAdminPathIsClosedWithAnyRootPath(t *testing.T) {
 	t.Parallel()
 	page := repositoryFile(t, auth0Guide)
 	expect.Parts(t, page, "`--root-path /api` before you run `init`", "Avoid\n`FastAPI(root_path=\"/api\")`")
-	expect.Parts(t, repositoryFile(t, "docs/guides/production.md"), "Run the service with the same [root path]")
 	placeholders := auth0Placeholders(t, page)
 	mainPy := "```python\n" + fencedText(page, "python") + "```\n"
 	const uvicorn = "$ python3 -m uvicorn main:app --port 8000 --root-path /api >service.log 2>&1 &"
@@ -49,6 +48,16 @@ func TestTheAdminPathIsClosedWithTheRootPathThatInitHasSeen(t *testing.T) {
 		`$ status() { curl -s -o /dev/null -w '%{http_code}' -H "Authorization: Bearer $TOKEN" 127.0.0.1:8080$1; }`,
 		"$ echo $(status /api/items) $(status /api/admin/report) $(status /admin/report) $(status /api/api/admin/report)",
 		"200 403 404 400",
+		"$ kill $(jobs -p); wait",
+		`$ sed -i 's|FastAPI(|&root_path="/v1", |' main.py`,
+		"$ python3 -m uvicorn main:app --port 8000 >service.log 2>&1 &",
+		"$ wait_for http://127.0.0.1:8000/health",
+		"$ rm api.yaml sluice.yaml",
+		`$ sluice init http://127.0.0.1:8000 --token - <<<"$TOKEN"`,
+		"$ sluice serve >sluice.log 2>&1 &",
+		"$ wait_for http://127.0.0.1:8080/readyz",
+		"$ echo $(status /v1/items) $(status /v1/admin/report) $(status /v1%2Fadmin/report)",
+		"200 403 403",
 		"$ kill $(jobs -p); wait",
 	), placeholders, everyCommand)
 }
