@@ -19,7 +19,7 @@ type Build struct {
 }
 
 // nextVersion is the release that this source leads to. deploy/version.sh reads it, too.
-const nextVersion = "v0.11.0"
+const nextVersion = "v0.12.0"
 
 // tagged matches the version of a tag, and no version that Go derives from a commit.
 var tagged = regexp.MustCompile(`^v\d+\.\d+\.\d+(-rc\.\d+)?$`)

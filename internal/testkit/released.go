@@ -14,7 +14,7 @@ import (
 // The commits of the releases that every run uses. Only long runs use the others.
 const (
 	// LastRelease is the newest release.
-	LastRelease = Release010
+	LastRelease = "5f35315"
 	// Release010 is 0.10.0. It is the last release that imports a revoked API key again.
 	Release010 = "f2c7db6"
 	// Release09 is 0.9.0. It is the last release that does not count customers for the alert outage.
@@ -29,6 +29,7 @@ const (
 // Releases are the commits of all released versions, the oldest first.
 var Releases = []string{
 	"056493c", "ac9e0d1", "0516d32", "30eff10", "35aad04", "b64c779", Release07, Release08, Release09, Release010,
+	LastRelease,
 }
 
 // releases has a func() (string, error) for each commit, which builds it once.

@@ -17,7 +17,7 @@ import (
 func main() {
 	all := flag.Bool("all", false, "build all releases")
 	flag.Parse()
-	commits := []string{testkit.Release07, testkit.Release08, testkit.Release09, testkit.LastRelease}
+	commits := []string{testkit.Release07, testkit.Release08, testkit.Release09, testkit.Release010, testkit.LastRelease}
 	if *all {
 		commits = testkit.Releases
 	}

@@ -61,7 +61,7 @@ func TestLivesOfProcesses(t *testing.T) {
 func TestALifeOfTwoVersions(t *testing.T) {
 	long.Only(t, "lives")
 	var all []mixedLife
-	for _, commit := range []string{"30eff10", "35aad04", "b64c779", "60e6cc9", "7d16e93", "b5027b5", "f2c7db6"} {
+	for _, commit := range []string{"30eff10", "35aad04", "b64c779", "60e6cc9", "7d16e93", "b5027b5", "f2c7db6", "5f35315"} {
 		for _, l := range []Life{{Redis: true}, {}, {Redis: true, Strict: true}, {Strict: true}} {
 			l.Nodes = 4
 			l.Tenants = []Tenant{{Name: "hourly", Tier: "premium"}, {Name: "monthly", Tier: "pro"}}
@@ -86,7 +86,7 @@ func TestAMonthOfTwoVersions(t *testing.T) {
 	long.Only(t, "lives")
 	seed := runSeed()
 	var all []mixedLife
-	for _, commit := range []string{"35aad04", "b64c779", "60e6cc9", "7d16e93", "b5027b5", "f2c7db6"} {
+	for _, commit := range []string{"35aad04", "b64c779", "60e6cc9", "7d16e93", "b5027b5", "f2c7db6", "5f35315"} {
 		for s := seed; s < seed+4; s++ {
 			all = append(all, mixedLife{commit, fmt.Sprint(s), Month(s, 24)})
 		}
