@@ -146,7 +146,11 @@ func (d *decoder) section(n *yaml.Node, v reflect.Value, path string) {
 			continue
 		}
 		at := keyPath(path, key)
-		if f.optOut != nil && !isNull(resolved(e.value)) {
+		if f.takesAll() && isAll(e.value) {
+			d.decided[at] = true
+			continue
+		}
+		if f.optOut != nil && !f.takesAll() && !isNull(resolved(e.value)) { // an empty variable does not say all
 			d.decided[at] = true
 		}
 		if f.takesNone() && d.isNone(e.value, f) {

@@ -59,8 +59,9 @@ type Issuer struct {
 	PermissionsClaim OneOrMore `yaml:"permissions_claim" default:"permissions"`
 
 	// The only tenants for which this issuer speaks. A token for another one is rejected, and none is a super admin.
-	// With one entry, that is also the tenant of a token without the claim. Absent: it is trusted for all tenants.
-	Tenants []string `yaml:"tenants" empty:"remove the key to trust the issuer for all tenants"`
+	// With one entry, that is also the tenant of a token without the claim. The word all, without brackets, trusts it
+	// for all tenants. Absent: all, which only the first issuer may leave unsaid.
+	Tenants []string `yaml:"tenants" optout:"all" empty:"list the tenants, or write all to trust the issuer for all"`
 
 	// Handling of a token that is bound to a key or a certificate by the claim cnf. sluice verifies no proof, so accept
 	// takes it as a bearer token.

@@ -35,8 +35,9 @@ type Login struct {
 	// Claim with the tenant. Absent: as in auth.issuers, or org_id.
 	TenantClaim string `yaml:"tenant_claim"`
 
-	// The only tenants for which this provider speaks. Absent: as in auth.issuers, or all.
-	Tenants []string `yaml:"tenants" empty:"remove the key to trust the provider for all tenants"`
+	// The only tenants for which this provider speaks, or the word all. Absent: as in auth.issuers, or else all, which
+	// only the first provider may leave unsaid.
+	Tenants []string `yaml:"tenants" optout:"all" empty:"list the tenants, or write all to trust the provider for all"`
 
 	// Claim with the tier. Absent: as in auth.issuers, or none.
 	TierClaim string `yaml:"tier_claim"`

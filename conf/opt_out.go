@@ -14,6 +14,17 @@ const noValue = "none"
 
 func (f field) takesNone() bool { return f.optOut != nil && f.optOut.Value == noValue }
 
+// allValue is the opt-out of lists that admit everybody when they are absent.
+const allValue = "all"
+
+func (f field) takesAll() bool { return f.optOut != nil && f.optOut.Value == allValue }
+
+// isAll reports whether n is the word all itself. In a variable, that word is a list with one item.
+func isAll(n *yaml.Node) bool {
+	n = resolved(n)
+	return n.Kind == yaml.ScalarNode && n.Value == allValue
+}
+
 // isNone reports whether n is the word none, also in a variable, as in maintenance: ${MAINTENANCE:-none}.
 func (d *decoder) isNone(n *yaml.Node, f field) bool {
 	text, _, fault := d.expansion(f).expand(resolved(n).Value, 0)

@@ -105,8 +105,8 @@ func (r *reference) rows(s *settingsSection) (rows []settingRow) {
 		}
 		value, meaning := defaultAndMeaning(f)
 		typ := r.typeName(f.typ, f, s.page.path)
-		if f.takesNone() {
-			typ += ", or `none`"
+		if f.takesNone() || f.takesAll() {
+			typ += ", or `" + f.optOut.Value + "`"
 		}
 		rows = append(rows, settingRow{f.key, typ, value, meaning, f.need})
 	}

@@ -43,6 +43,9 @@ func (s *schemaWriter) section(t reflect.Type) object {
 		if f.takesNone() {
 			p = anyOf(object{"enum": []string{noValue}}, refTo("Variable"), p)
 		}
+		if f.takesAll() {
+			p = anyOf(object{"enum": []string{allValue}}, p)
+		}
 		p["description"], _ = f.comment()
 		if f.retired { // editors suggest only the keys in properties
 			retired["^"+f.key+"$"] = p

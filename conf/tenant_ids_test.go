@@ -11,7 +11,7 @@ import (
 
 // withoutTenantID has the settings that mention tenants and that TenantIDs leaves out, with the reason.
 var withoutTenantID = map[string]string{
-	"Ban.Target":        "tenantref.NamesIn parses it",
+	"Ban.Target":        "tenantref.IDsIn parses it",
 	"Route.Allow":       "proxy.Gateway.TenantsInRules has its tenants",
 	"TestCaller.Tenant": "the caller of a test is made up, and the examples call it acme",
 	"TestCaller.Claims": "as TestCaller.Tenant",
@@ -26,7 +26,7 @@ var notATenant = strings.Fields(`ACME.Addresses ACME.Domains ACME.Target ACMEDNS
 // tenantWithin has the settings in which a tenant is a part of the text, with an example.
 var tenantWithin = map[string]string{"Alerts.Rules": "error_rate of tenant acme > 5%"}
 
-// A name in place of an id selects nobody, and a node warns of that only for the settings that TenantIDs knows.
+// A name in place of an id selects nobody, and a reload rejects that only for the settings that TenantIDs knows.
 func TestTenantIDsHasEverySettingThatTakesATenant(t *testing.T) {
 	exempt := slices.Concat(notATenant, slices.Collect(maps.Keys(withoutTenantID)))
 	seen := map[string]bool{}

@@ -28,6 +28,10 @@ func (v *validator) logins() {
 		if len(l.Tenants) > 0 && slices.ContainsFunc(a.Issuers, isOpen) {
 			v.warnf(path+".tenants", "move it to that entry", "auth.issuers trusts the same provider for all tenants")
 		}
+		if v.doc.decided[path+".tenants"] && len(a.IssuerOf(&l).Tenants) > 0 {
+			v.errorf(path+".tenants", "remove the key, or change that entry",
+				"auth.issuers trusts the same provider only for some tenants")
+		}
 		v.loginOrigins(name)
 		hosts := v.loginHosts(name)
 		if len(hosts) == 0 {

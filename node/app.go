@@ -203,7 +203,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	a.reloader = reload.New(reload.Options{
 		Files: a.startFiles, Reread: a.rereadFiles,
 		File: doc.File(), InForce: doc, Log: log, Apply: a.apply, NeedsUpgrade: a.needsUpgrade,
-		Warnings: a.warnings, Compiled: a.nodeWarnings, Policies: a.gateway.RoutedPolicies,
+		Warnings: a.warnings, Compiled: a.nodeWarnings, Policies: a.gateway.RoutedPolicies, Additions: a.checkAdditions,
 		Audit: func(ctx context.Context, e store.Entry) { a.policies.RecordFile(ctx, e) },
 	})
 	a.policies, err = policies.New(doc, policies.Options{

@@ -13,7 +13,7 @@ func (a *app) nodeWarnings() conf.Problems {
 	a.served.mu.Lock()
 	doc := a.served.file
 	a.served.mu.Unlock()
-	names := tenantref.NamesIn(doc, a.gateway.TenantsInRules(), a.tenancy)
+	names := tenantref.NamesIn(doc, a.tenantsIn(doc), a.tenancy)
 	return slices.Concat(a.compileWarnings(), names, a.gossipKeyWarnings(doc), a.gateway.RulesWithoutTier(),
 		a.alerts.withoutRoute(doc))
 }

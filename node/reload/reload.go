@@ -62,6 +62,9 @@ type Options struct {
 	// warnings. It may be nil.
 	Reread func(*conf.Document) conf.Problems
 
+	// Additions returns the errors of a document that count only because they are new. They also prevent an upgrade,
+	// whose new process cannot know that. nil: there are none.
+	Additions func(inForce, doc *conf.Document) conf.Problems
 	// NeedsUpgrade returns the settings of a document that this process cannot apply. nil: there are none.
 	NeedsUpgrade func(*conf.Document) []string
 	// Warnings returns those about the configuration in force, such as its failing tests. nil: there are none.
@@ -94,7 +97,11 @@ func (r *Reloader) Pause() (resume func(replaced bool), err error) {
 		r.logWarnings(unfit) // the successor does not know the previous files
 	}
 	if unfit.Err() == nil && problems.Err() == nil && !doc.Same(r.inForce) {
-		r.logWarnings(doc.Step("compare", func() { r.logWarnings(r.lossesBy(doc).warnings) }))
+		failure := doc.Step("compare", func() {
+			unfit = r.additionsOf(doc)
+			r.logWarnings(r.lossesBy(doc).warnings)
+		})
+		r.logWarnings(failure)
 	}
 	r.sources = handled // if the upgrade fails, a save that came just before it must still be applied
 	return func(replaced bool) {
@@ -208,7 +215,7 @@ func (r *Reloader) reload(requested bool) (configapi.Reloaded, *store.Entry) {
 	edited := files.editedSince(r.filesInForce)
 	if sameSettings && len(edited) == 0 {
 		r.inForce, r.refusal = doc, nil // the settings may be in other files now
-		r.keepWarnings(slices.Concat(problems, r.filesInForce.findings), r.lossesLeft(doc))
+		r.keepWarnings(doc, slices.Concat(problems, r.filesInForce.findings), r.lossesLeft(doc))
 		return configapi.Reloaded{Hash: doc.Hash(), Problems: slices.Clone(r.warnings)}, nil
 	}
 	var applied *configapi.Applied
@@ -223,6 +230,7 @@ func (r *Reloader) reload(requested bool) (configapi.Reloaded, *store.Entry) {
 				applied = merged(r.unreported, applied)
 				lost = r.lossesLeft(doc)
 			} else {
+				problems = append(problems, r.additionsOf(doc)...)
 				lost = r.lossesBy(doc)
 			}
 		})
@@ -231,7 +239,7 @@ func (r *Reloader) reload(requested bool) (configapi.Reloaded, *store.Entry) {
 	if problems.Err() == nil {
 		result := r.apply(doc, edited)
 		if result.Err() == nil {
-			r.keepWarnings(problems, lost)
+			r.keepWarnings(doc, problems, lost)
 			problems = r.warnings
 		}
 		problems = slices.Concat(problems, result)
@@ -286,6 +294,16 @@ func (r *Reloader) apply(doc *conf.Document, edited []conf.NamedFile) conf.Probl
 	return r.o.Apply(doc)
 }
 
+// additionsOf returns the errors that doc adds to the configuration in force.
+func (r *Reloader) additionsOf(doc *conf.Document) conf.Problems {
+	if r.o.Additions == nil {
+		return nil
+	}
+	problems := r.o.Additions(r.inForce, doc)
+	problems.Sort()
+	return problems
+}
+
 // lossesLeft returns the losses of earlier changes that still hold. doc has the settings in force.
 func (r *Reloader) lossesLeft(doc *conf.Document) losses {
 	return lossesOf(r.moves, doc, r.o.Policies).with(r.effects, doc)
@@ -307,11 +325,11 @@ func (r *Reloader) lossesBy(doc *conf.Document) losses {
 	return lossesOf(moves, doc, r.o.Policies).with(effects, doc)
 }
 
-// keepWarnings replaces the warnings about the configuration in force. loaded are those from reading its files.
-func (r *Reloader) keepWarnings(loaded conf.Problems, lost losses) {
+// keepWarnings replaces the warnings about doc, which is in force. loaded are those from reading its files.
+func (r *Reloader) keepWarnings(doc *conf.Document, loaded conf.Problems, lost losses) {
 	r.moves = lost.moves
 	r.effects = lost.effects
-	r.warnings = slices.Clone(loaded)
+	r.warnings = slices.Concat(loaded, doc.UnboundedIssuers())
 	if r.o.Compiled != nil {
 		r.warnings = append(r.warnings, r.o.Compiled()...)
 	}

@@ -29,13 +29,9 @@ func TestReloadRecommendsNoUpgradeThatIsolatesTheNode(t *testing.T) {
 	cli.Says(t, 0, []string{"run sluice reload --upgrade"}, "reload", "-c", g.Config)
 }
 
-func TestReloadWarnsOfATenantsNameInTheFile(t *testing.T) {
+func TestReloadWarnsOfAnIDInTheFileThatHasBecomeAName(t *testing.T) {
 	t.Parallel()
-	g := testkit.StartGateway(t, withoutRoutes, nil)
+	g := testkit.StartGateway(t, withoutRoutes+"waf: {tenants: {initech: {mode: detect}}}", nil)
 	cli.Says(t, 0, nil, "tenant", "set", "org_1", "--create", "--name", "Initech", "-c", g.Config)
-	g.WriteConfig(t, withoutRoutes+"waf: {tenants: {initech: {mode: detect}}}", nil)
-	testkit.Await(t, "a warning with the id", func() bool {
-		out, code := cli.Combined(t, "reload", "-c", g.Config)
-		return code == 0 && strings.Contains(out, "it is the name of org_1")
-	})
+	cli.Says(t, 0, []string{"it is the name of org_1"}, "reload", "-c", g.Config)
 }
