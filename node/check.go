@@ -1,8 +1,10 @@
 package node
 
 import (
+	"crypto/tls"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"sluice/cluster/replicated"
@@ -28,18 +30,27 @@ import (
 // expirySoon is how long before its expiry check warns about a certificate: as long as the alert.
 const expirySoon = 7 * 24 * time.Hour
 
-// compileAlone compiles doc as serve would, without starting anything. With errors there is no revision.
+// compileAlone compiles doc as serve would, without starting anything. With errors there is no revision, unless they
+// are only absent certificates or keys of services: no test and no question connects to a service.
 func compileAlone(doc *conf.Document) (*proxy.Revision, *tlsfiles.Store, conf.Problems) {
 	findTempDir(doc.Node.DataDir)
 	quiet := slog.New(slog.DiscardHandler)
 	certs := tlsfiles.New(doc, must.Get(replicated.Open(replicated.Options{})), quiet) // only a file can fail
-	g := proxy.New(proxy.Deps{
-		Limiter: limiter.New(limiter.Options{}), Keys: auth.NewKeyStore(auth.KeyStoreOptions{}),
-		Upstreams: upstream.NewRegistry(upstream.Options{TLS: certs.Service}), UpstreamTLS: certs.Service,
-		Logins: new(login.Service), OpenAPI: openapi.NewLibrary("", quiet), GeoIP: geo.NewFiles(quiet),
-		Metrics: telemetry.NewMetrics(telemetry.MetricsOptions{}), Log: quiet,
-	})
-	compiled, problems := g.Compile(doc)
+	compile := func(serviceTLS func(conf.UpstreamTLS, string) (*tls.Config, error)) (*proxy.Revision, conf.Problems) {
+		return proxy.New(proxy.Deps{
+			Limiter: limiter.New(limiter.Options{}), Keys: auth.NewKeyStore(auth.KeyStoreOptions{}),
+			Upstreams: upstream.NewRegistry(upstream.Options{TLS: serviceTLS}), UpstreamTLS: serviceTLS,
+			Logins: new(login.Service), OpenAPI: openapi.NewLibrary("", quiet), GeoIP: geo.NewFiles(quiet),
+			Metrics: telemetry.NewMetrics(telemetry.MetricsOptions{}), Log: quiet,
+		}).Compile(doc)
+	}
+	compiled, problems := compile(certs.Service)
+	others, _ := problems.SplitAbsent()
+	if compiled == nil && others.Err() == nil {
+		compiled, others = compile(func(conf.UpstreamTLS, string) (*tls.Config, error) { return new(tls.Config), nil })
+		absent := slices.DeleteFunc(problems, func(p conf.Problem) bool { return !p.Absent })
+		problems = append(absent, others...)
+	}
 	return compiled, certs, problems
 }
 
@@ -62,6 +73,9 @@ func Check(doc *conf.Document) conf.Problems {
 	} else if len(doc.Tests) > 0 {
 		notRun := warning(doc, "tests", "they run only when the rest of the file compiles", "")
 		notRun.Advisory = true
+		if others, _ := problems.SplitAbsent(); others.Err() == nil { // a check without secrets would pass
+			notRun.Severity = conf.SeverityError
+		}
 		problems = append(problems, notRun)
 	}
 	refuse := func(path string, err error) {

@@ -26,7 +26,8 @@ take over the gateway is an error here, although serve only warns of it.
 check also runs the file's tests. --print-tests prints tests for what its routes do now.
 
 With --without-secrets, a missing variable, secret file, certificate or private key is no error.
-check then lists what it could not check.
+check then lists what it could not check. It fails if the file has tests that it cannot run, which
+happens when a variable other than a secret is missing.
 
 With --production, check also lists the settings that a production cluster needs and the file
 lacks, each with the lines to add. It then exits with 1 if one is missing, or if there is a warning.
@@ -120,6 +121,31 @@ type checked struct {
 }
 
 func check(path string, withoutSecrets bool, compile func(*conf.Document) conf.Problems) *checked {
+	c := load(path, withoutSecrets, compile)
+	if c.doc != nil {
+		c.Problems = slices.Concat(c.Problems, c.doc.UnboundedIssuers(), c.testsNotRun())
+		c.Problems.Sort()
+	}
+	c.Problems = withRestartWarning(c.Problems, outdatedVariables(path))
+	c.Problems.Strict()
+	c.OK = c.Problems.Err() == nil
+	return c
+}
+
+// testsNotRun returns an error if missing values have kept the file's tests from running. CI reads only the exit code.
+func (c *checked) testsNotRun() conf.Problems {
+	if c.complete || len(c.doc.Tests) == 0 {
+		return nil
+	}
+	return conf.Problems{{
+		Position: c.doc.Pos("tests"), Path: "tests",
+		Message: "they cannot run, because values other than secrets are missing",
+		Hint:    "set the variables and create the files that are listed as not checked; secrets may stay missing",
+	}}
+}
+
+// load reads the file at path, and compiles it if it is complete.
+func load(path string, withoutSecrets bool, compile func(*conf.Document) conf.Problems) *checked {
 	c := &checked{File: path}
 	if withoutSecrets {
 		c.doc, c.sources, c.Problems, c.complete = conf.LoadWithoutSecrets(path)
@@ -141,23 +167,28 @@ func check(path string, withoutSecrets bool, compile func(*conf.Document) conf.P
 			Hint:    "they are compiled only when all values but secrets are known; set the other variables",
 		})
 	}
-	c.Problems = withRestartWarning(c.Problems, outdatedVariables(path))
-	c.Problems.Strict()
-	c.OK = c.Problems.Err() == nil
 	return c
 }
 
-func (c *checked) print(w io.Writer, domains int) error {
+// printProblems prints the problems, and what was not checked.
+func (c *checked) printProblems(w io.Writer) error {
 	if len(c.Problems) > 0 {
 		if err := c.Problems.Render(w, c.sources.Text, w == os.Stdout && IsTerminal(os.Stdout)); err != nil {
 			return err
 		}
 	}
-	if slices.ContainsFunc(c.Problems, func(p conf.Problem) bool { return p.Absent }) {
-		fmt.Fprintln(w, "Where the secrets are not available, as in CI, use --without-secrets.")
-	}
 	for _, p := range c.NotChecked {
 		fmt.Fprintln(printable{w}, "not checked:", p.Error())
+	}
+	return nil
+}
+
+func (c *checked) print(w io.Writer, domains int) error {
+	if err := c.printProblems(w); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(c.Problems, func(p conf.Problem) bool { return p.Absent }) {
+		fmt.Fprintln(w, "Where the secrets are not available, as in CI, use --without-secrets.")
 	}
 	if !c.OK {
 		return nil

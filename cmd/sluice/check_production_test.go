@@ -153,6 +153,7 @@ func TestCheckProductionNoticesEachPartOfTheExample(t *testing.T) {
 		{"routes[1]", "max_body", "routes[1] routes[1]", 0}, // the gap, and the advice that the wider route has it
 	} {
 		file := testkit.ProductionSettings(t)
+		delete(file, "tests") // they need all variables, and all parts
 		if c.without == "" {
 			delete(file, c.section)
 		}
@@ -292,6 +293,23 @@ routes: [{path: /*, service: app}]`)
 		must.Do(os.WriteFile(path, must.Get(yaml.Marshal(file)), 0o600))
 		if out, _ := run(t, newRoot(), []string{"check", "--without-secrets", path}); strings.Contains(out, "default issuer") {
 			t.Errorf("%s: the check for development prints\n%s", issuer, out)
+		}
+	}
+}
+
+func TestASecondIssuerIsReadyForProductionOnlyWithItsTenants(t *testing.T) {
+	for tenants, want := range map[string]int{"": 1, ", tenants: all": 0, ", tenants: [globex]": 0} {
+		file := mapping(t, `
+auth:
+  issuers:
+    - {issuer: "https://id.example/", audience: api}
+    - {issuer: "https://globex.example/", audience: api`+tenants+`}
+services: {app: {upstreams: ["http://127.0.0.1:8000"]}}
+routes: [{path: /*, service: app}]`)
+		before, _ := checkProduction(t, file)
+		addLines(t, file, before)
+		if after, code := checkProduction(t, file); code != want || len(after.Problems) != want {
+			t.Errorf("with %q: exit code %d and %v, want %d", tenants, code, after.Problems, want)
 		}
 	}
 }

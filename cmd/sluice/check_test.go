@@ -85,3 +85,22 @@ func TestCheckWithoutOtherValuesSaysThatItCompilesNothing(t *testing.T) {
 		t.Errorf("exit code %d, %+v", code, result)
 	}
 }
+
+func TestCheckWithoutSecretsRunsTheTestsOrFails(t *testing.T) {
+	const passing, failing = "tests: [{request: GET /, expect: 401}]", "tests: [{request: GET /, expect: 200}]"
+	for _, c := range []struct{ text, errorAt string }{
+		{withSecrets + passing, ""}, // although the service lacks its certificate
+		{withSecrets + failing, "tests[0]"},
+		{strings.Replace(withSecrets, "127.0.0.1:8443", "${NO_ADDRESS}:8443", 1) + passing, "tests"},
+		{strings.Replace(withSecrets, "audience: api", `audience: "${file:gone/audience}"`, 1) + passing, "tests"},
+	} {
+		result, code := checkText(t, c.text, "--without-secrets")
+		var paths []string
+		for _, p := range result.Problems {
+			paths = append(paths, p.Path)
+		}
+		if strings.Join(paths, " ") != c.errorAt || (code == 0) != (c.errorAt == "") {
+			t.Errorf("%s\nexit code %d, %v; want an error at %q", c.text, code, result.Problems, c.errorAt)
+		}
+	}
+}
