@@ -87,7 +87,7 @@ func New(c Commands) *cobra.Command {
 	group("Tenants and their limits", newTenant(), newTier(), newKey(), newUsage())
 	group("Security", newBan(), newFirewall(), newAuth())
 	group("See what happens", newStatus(), newUI(), newTop(), newLogs(), newExplain(), newAlertCommands())
-	root.AddCommand(newVersion(c.Build), newManual())
+	root.AddCommand(newVersion(c.Build), newManual(), newCheckUnit(c.Compile))
 	root.AddCommand(formerCommands(c)...)
 	shortenHelp(root)
 	suggestVerbs(root)
