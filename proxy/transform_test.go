@@ -143,6 +143,14 @@ routes:
 	}
 	large := `{"org":"evil","x":"` + strings.Repeat("x", 2000) + `"}`
 	const evil, good = `{"org":"evil", "n":1.50}`, `{"org":"POST", "n":1.50}`
+	gzipped := packed(t, "gzip", evil)
+	named := gzipped[:3] + "\x08" + gzipped[4:10] + strings.Repeat("a", 500) + "\x00" + gzipped[10:] // FNAME of RFC 1952
+	padded, twice := packed(t, "gzip", strings.Repeat(" ", 5000)+evil), packed(t, "gzip", gzipped)
+	var rows strings.Builder
+	for i := range 3000 {
+		fmt.Fprintf(&rows, "%d,%d\n", i, i*i)
+	}
+	table := packed(t, "gzip", rows.String())
 	for _, tt := range []struct {
 		name, media, coding, body, want string
 		status                          int // on the strict route
@@ -153,7 +161,13 @@ routes:
 		{"another type", "text/plain", "", evil, good, 200},
 		{"curl without a type", "application/x-www-form-urlencoded", "", " \n" + evil, " \n" + good, 200},
 		{"gzip", "application/json", "gzip", packed(t, "gzip", evil), good, 200},
-		{"gzip and another type", "text/plain", "gzip", packed(t, "gzip", evil), packed(t, "gzip", evil), 200},
+		{"gzip and another type", "text/plain", "gzip", packed(t, "gzip", evil), good, 200},
+		{"zstd and another type", "image/png", "zstd", packed(t, "zstd", evil), good, 200},
+		{"gzip as a form", "application/x-www-form-urlencoded", "gzip", packed(t, "gzip", evil), good, 200},
+		{"gzip with a long header", "text/plain", "gzip", named, good, 200},
+		{"padding in gzip", "text/plain", "gzip", padded, padded, 413},
+		{"gzip twice", "text/plain", "gzip, gzip", twice, twice, 415},
+		{"a large table in gzip", "text/csv", "gzip", table, table, 200},
 		{"a form", "application/x-www-form-urlencoded", "", "org=evil&x={", "org=evil&x={", 200},
 		{"prose", "text/plain", "", "[1] a note", "[1] a note", 200},
 		{"a list", "application/json", "", "[1, 2]", "[1, 2]", 200},

@@ -67,14 +67,12 @@ func (c *bodyChanges) changeRequest(v *Values, b *body.Request) error {
 	}
 
 	declaredJSON := header.IsJSON(media) || len(h["Content-Type"]) == 0 // FastAPI takes a body without a type for JSON
-	result, err := c.read(b, declaredJSON)
+	result, mayBeJSON, err := c.read(b, declaredJSON, body.DeclaredCodings(h).Compression)
 	switch {
-	case err != nil:
+	case err != nil, !mayBeJSON:
 		return err
 	case result == body.TooLarge:
 		return c.unchangeable(&Error{Kind: TooLarge, Limit: c.max})
-	case !declaredJSON && !body.MayBeJSONObject(b.Bytes()):
-		return nil
 	}
 
 	text, err := c.content(b, coding.Of(h))
@@ -98,12 +96,26 @@ func (c *bodyChanges) changeRequest(v *Values, b *body.Request) error {
 	return c.unchangeable(&Error{Detail: "The body is not JSON in UTF-8.", Cause: err})
 }
 
-// read reads a body ahead, unless it turns out to be no JSON.
-func (c *bodyChanges) read(b *body.Request, declaredJSON bool) (body.Result, error) {
+// read reads a body ahead, and reports whether a service may read it as JSON, with or without decompressing it.
+func (c *bodyChanges) read(
+	b *body.Request, declaredJSON bool, in coding.Coding,
+) (result body.Result, mayBeJSON bool, err error) {
 	if declaredJSON {
-		return b.ReadAll(c.max)
+		result, err = b.ReadAll(c.max)
+		return result, true, err
 	}
-	return b.ReadPrefix(c.max, body.MayBeJSONObject)
+	if in == coding.Identity {
+		result, err = b.ReadPrefix(c.max, body.MayBeJSONObject)
+		return result, body.MayBeJSONObject(b.Bytes()), err
+	}
+	result, err = b.ReadPrefix(c.max, nil) // the sender chooses how many bytes come before the first one of the content
+	if err != nil || !in.CanDecode() || body.MayBeJSONObject(b.Bytes()) {
+		return result, true, err
+	}
+	held := b.Account().Reservation()
+	defer held.Release()
+	begin, err := in.DecompressPrefix(b.Bytes(), body.SniffBytes, coding.Room{Memory: &held, Use: memory.Required})
+	return result, body.MayBeJSONObject(begin), err
 }
 
 // content returns a complete body without its coding. It also decompresses what [body.Request.Decode] leaves because
