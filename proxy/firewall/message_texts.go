@@ -8,8 +8,6 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/tidwall/gjson"
-
 	"sluice/internal/memory"
 	"sluice/internal/sniff"
 	"sluice/proxy/wire/coding"
@@ -62,7 +60,7 @@ func (t *messageTexts) add(flags byte, message []byte, complete bool) {
 		large = prefix.Cut() || t.compressed
 		message = prefix.Text(false)
 	}
-	if !t.declaredJSON && !gjson.ValidBytes(message) { // Protobuf may begin like JSON
+	if !t.declaredJSON && !crs.IsJSON(message) { // Protobuf may begin like JSON
 		return
 	}
 	if large {

@@ -150,12 +150,12 @@ func (in *inspection) readDocuments(documents iter.Seq[string], limits *Limits) 
 	p := &in.parsed
 	for one := range documents {
 		one = strings.TrimSpace(one)
+		if isDeepJSON(bytesOf(one), limits.Depth) {
+			return "depth"
+		}
 		if !gjson.Valid(one) {
 			p.post = appendBroken(p.post, one)
 			continue
-		}
-		if _, deep := measureJSON(bytesOf(one), limits.Depth, true); deep != nil {
-			return "depth"
 		}
 		var n int
 		p.post, n, x = p.texts.flattenJSON(p.post, one, limits, in.e.textsOnly)

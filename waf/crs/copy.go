@@ -22,6 +22,7 @@ type Copy struct {
 	pool   *sync.Pool // from which kept is, or nil
 	limit  int
 	border string // of a multipart form that services read in the same way, or ""
+	bundle bool   // see [isBundle]
 	part   int    // where the last part that is known begins in kept: at its border
 	cut    bool
 }
@@ -35,6 +36,7 @@ func NewCopy(h http.Header, limit int) Copy {
 	if types := h["Content-Type"]; len(types) == 1 && KindOf(types[0]) == KindMultipart {
 		if border, sure := boundary(types[0]); sure {
 			c.border = border
+			c.bundle = isBundle(types[0])
 		}
 	}
 	return c
@@ -127,7 +129,10 @@ func (c *Copy) dropFiles() {
 		return
 	}
 	out, rest := c.kept[:c.part], c.kept[c.part:]
-	if c.part == 0 {
+	switch {
+	case c.part == 0 && c.bundle:
+		rest = rest[len(rest)-len(withoutPreamble(text(rest), c.border)):]
+	case c.part == 0:
 		rest = bytes.TrimLeft(rest, "\r\n")
 	}
 	if !bytes.HasPrefix(rest, []byte(c.border)) { // readForm refuses it
@@ -167,7 +172,11 @@ func (c *Copy) appendPart(out, part []byte, whole bool) []byte {
 		return append(out, part...)
 	}
 	smallJSON := len(content) <= smallFile && sniff.MayBeJSON(content)
-	if !c.OnlyHeads && (smallJSON || !isFilePart(text(part[len(c.border):begin]))) {
+	isFile := isFilePart
+	if c.bundle {
+		isFile = isBundledFile
+	}
+	if !c.OnlyHeads && (smallJSON || !isFile(text(part[len(c.border):begin]))) {
 		return append(out, part...)
 	}
 	out = append(out, part[:begin]...)

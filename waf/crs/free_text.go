@@ -26,7 +26,7 @@ func withoutText(r *Request, limits *Limits) *Request {
 		return &reduced
 	}
 	contentTypes := r.Header["Content-Type"]
-	parts, state := readForm(nil, text(r.Body), contentTypes[0], limits.Parts)
+	parts, state := readForm(nil, text(withBundleAsForm(r, limits).Body), contentTypes[0], limits.Parts)
 	if len(contentTypes) > 1 || state == formBroken || len(parts) > limits.Parts {
 		return r
 	}

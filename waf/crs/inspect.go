@@ -140,11 +140,14 @@ func (in *inspection) inspect(r *Request, set *Settings) Verdict {
 	if len(r.Body) > heavyBody && !in.enter(r.Waiter) {
 		return givenUp
 	}
-	r = repaired(r, p.kind)
+	r = repaired(r, p.kind, &set.Limits)
 	if x := in.read(r, &set.Limits); x != "" {
 		return Verdict{Refused: true, Exceeded: string(x)}
 	}
 	in.setting = settingOf(r, set, p)
+	if p.kind == KindXML && in.e.profile.Second {
+		in.joinXML()
+	}
 	if set.Whole || p.failed || p.ambiguity != "" {
 		if !in.e.profile.Web && !p.failed && p.ambiguity == "" && p.kind != KindNone {
 			_, _ = in.readBody(r, set) // for the contexts of the arguments that the engine reads
@@ -176,13 +179,15 @@ func (in *inspection) inspect(r *Request, set *Settings) Verdict {
 }
 
 // repaired returns a request whose body the engine's parsers read as services do. Usually that is r itself.
-func repaired(r *Request, kind Kind) *Request {
+func repaired(r *Request, kind Kind, limits *Limits) *Request {
 	var body []byte
 	switch kind {
 	case KindJSON:
 		body = repairJSON(r.Body)
 	case KindXML:
 		body = repairXML(r.Body)
+	case KindMultipart:
+		return withBundleAsForm(r, limits)
 	}
 	if body == nil || &body[0] == &r.Body[0] {
 		return r

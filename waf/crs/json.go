@@ -136,9 +136,19 @@ func IsDocument(b []byte) bool {
 	if !sniff.MayBeJSON(b) {
 		return bytes.HasPrefix(bytes.TrimLeft(sniff.AsUTF8(b), " \t\r\n"), []byte("<"))
 	}
+	return IsJSON(b)
+}
+
+// IsJSON reports whether a service may read a body as JSON: in any encoding of Unicode, with Python's numbers, and
+// however deeply it is nested.
+func IsJSON(b []byte) bool {
 	b = sniff.AsUTF8(b)
-	if _, deep := measureJSON(b, DefaultLimits.Depth, true); deep != nil {
-		b = deep
-	}
-	return gjson.ValidBytes(repairJSON(b))
+	return gjson.ValidBytes(repairJSON(b)) || isDeepJSON(b, DefaultLimits.Depth)
+}
+
+// isDeepJSON reports whether a text is JSON up to a place where it has more than limit levels. Ask this before you take
+// a text for no JSON: gjson and encoding/json call more than 10,000 levels invalid, but JavaScript reads them.
+func isDeepJSON(b []byte, limit int) bool {
+	_, deep := measureJSON(b, limit, true)
+	return deep != nil && gjson.ValidBytes(repairJSON(deep))
 }

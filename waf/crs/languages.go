@@ -158,10 +158,9 @@ var ofConditions = set("and or xor union select having where like rlike regexp b
 
 // askForSQLWords gives rule 942100 the operator for APIs, which reads characters outside ASCII itself.
 func (f rootFS) askForSQLWords() {
-	const rules = "@owasp_crs/REQUEST-942-APPLICATION-ATTACK-SQLI.conf"
 	const next = "\\\n    "
 	const actions = `" ` + next + `"id:942100,` + next + "phase:2," + next + "block," + next + "capture," + next + "t:none,"
-	f.replace(rules, "@detectSQLi"+actions+"t:utf8toUnicode,", "@"+sqlOperator+actions)
+	f.replace(sqlFile, "@detectSQLi"+actions+"t:utf8toUnicode,", "@"+sqlOperator+actions)
 }
 
 // sqlDetector is the operator for the engine.

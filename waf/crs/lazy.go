@@ -33,6 +33,8 @@ var registerOperators = sync.OnceFunc(func() {
 	plugins.RegisterOperator(ownPrefix+"pm", newOwnPhrases)
 	plugins.RegisterOperator(ownPrefix+"pmf", newOwnList)
 	plugins.RegisterOperator(ownPrefix+"pmFromFile", newOwnList)
+	plugins.RegisterOperator(sameOperands, newOperands(true))
+	plugins.RegisterOperator(otherOperands, newOperands(false))
 	plugins.RegisterOperator("detectSQLi", newLinearSQLi)
 	plugins.RegisterOperator(sqlOperator, func(plugintypes.OperatorOptions) (plugintypes.Operator, error) {
 		return sqlDetector{}, nil
@@ -116,7 +118,7 @@ func (re lazyRx) Evaluate(tx plugintypes.TransactionState, value string) bool {
 type lazyList func() ahocorasick.AhoCorasick
 
 func newLazyList(o plugintypes.OperatorOptions) (plugintypes.Operator, error) {
-	text, err := fs.ReadFile(o.Root, "@owasp_crs/"+o.Arguments)
+	text, err := fs.ReadFile(o.Root, coreDir+o.Arguments)
 	return lazyList(sync.OnceValue(func() ahocorasick.AhoCorasick {
 		return automatonOf(prefilter.Phrases(text))
 	})), err

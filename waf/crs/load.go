@@ -3,16 +3,13 @@ package crs
 import (
 	"cmp"
 	"fmt"
-	"io/fs"
 	"maps"
 	"path"
 	"slices"
 	"strings"
 
-	coreruleset "github.com/corazawaf/coraza-coreruleset/v4"
 	"github.com/corazawaf/coraza/v3"
 
-	"sluice/internal/must"
 	"sluice/waf/prefilter"
 	"sluice/waf/seclang"
 )
@@ -38,15 +35,14 @@ func (p Profile) names(root rootFS) []string {
 		pattern, own = "RESPONSE-*", "leaks.conf"
 		begin, end = "RESPONSE-950", "RESPONSE-959"
 	}
-	crs := must.Get(fs.Glob(coreruleset.FS, "@owasp_crs/"+pattern+".conf"))
-	slices.Sort(crs)
+	crs := coreFiles(pattern)
 	at := func(prefix string) int {
 		return slices.IndexFunc(crs, func(n string) bool { return path.Base(n) >= prefix })
 	}
 	first, scoring := at(begin), at(end)
 	names := []string{setupFile, root.own("base.conf")}
 	if p.Responses {
-		names[1] = "@owasp_crs/REQUEST-901-INITIALIZATION.conf"
+		names[1] = initializationFile
 	}
 	names = append(append(names, crs[:first]...), p.Rules...)
 	names = append(names, crs[first:scoring]...)
@@ -63,6 +59,9 @@ func (p Profile) names(root rootFS) []string {
 func (p Profile) load() (*loaded, error) {
 	l := &loaded{root: rootFS{setupFile: p.setup()}, removed: make(map[int]bool)}
 	maps.Copy(l.root, p.Files)
+	if !p.Responses {
+		p.adapt(l.root)
+	}
 	if !p.Web && !p.Responses {
 		l.root.keepProjects()
 		if p.Paranoia <= 2 {
@@ -169,7 +168,7 @@ func (l *loaded) read(name string, isOwn bool) ([]seclang.Directive, error) {
 func (f rootFS) nameRestrictedHeaders() {
 	const rest = `$" \` + "\n    \"id:920450,"
 	names := strings.ReplaceAll(strings.Trim(apiHeaders, "/"), "/ /", "|")
-	f.replace("@owasp_crs/REQUEST-920-PROTOCOL-ENFORCEMENT.conf", "^.*"+rest, "^(?:"+names+")"+rest)
+	f.replace(coreDir+"REQUEST-920-PROTOCOL-ENFORCEMENT.conf", "^.*"+rest, "^(?:"+names+")"+rest)
 }
 
 // unique checks that no other rule has the id of an operator's rule.

@@ -90,6 +90,9 @@ func nextDelimiter(body, border string) (at int, found bool) {
 // boundary returns two dashes and the boundary of a content type (RFC 2046, section 5.1.1). It returns false when
 // services may read another one.
 func boundary(contentType string) (string, bool) {
+	if isBundle(contentType) {
+		return bundleBoundary(contentType)
+	}
 	_, rest, _ := strings.Cut(contentType, ";")
 	b := ""
 	sure := parameters(rest, func(key, value string) {
@@ -97,8 +100,11 @@ func boundary(contentType string) (string, bool) {
 			b = value
 		}
 	})
-	plain := !strings.ContainsAny(b, "\\\"\r\n;*") && b == strings.TrimSpace(b)
-	return "--" + b, sure && plain && b != "" && len(b) <= 70
+	return "--" + b, sure && isPlainBoundary(b)
+}
+
+func isPlainBoundary(b string) bool {
+	return b != "" && len(b) <= 70 && !strings.ContainsAny(b, "\\\"\r\n;*") && b == strings.TrimSpace(b)
 }
 
 // parameters calls f with the parameters of a header field. It returns false when services may read others, because
@@ -249,11 +255,16 @@ func (p *parsed) appendFileNames(out []pair) []pair {
 			if name != "" {
 				out = append(out, pair{"file." + t.name, name})
 			}
+			if strings.Contains(name, "%0") { // browsers encode line ends, and some services decode them
+				out = append(out, pair{"file." + t.name, lineEnds.Replace(name)})
+			}
 		}
 	}
 	p.data = append(p.data, span{from, len(out)})
 	return out
 }
+
+var lineEnds = strings.NewReplacer("%0A", "\n", "%0D", "\r")
 
 // appendPossibleFields appends the parts of an ambiguous form that a service may read as fields, although the engine
 // takes them for files. Without the second opinion, these are only the parts that lack a plain file name, such as those

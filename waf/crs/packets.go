@@ -42,10 +42,14 @@ func socketDocuments(body string, limits *Limits) (documents []string) {
 			continue
 		}
 		data = text(repairJSON(bytesOf(data)))
-		if !isJSON(data) {
+		switch {
+		case isJSON(data):
+			documents = appendArguments(documents, data)
+		case isDeepJSON(bytesOf(data), limits.Depth):
+			return []string{data} // it is refused for its depth
+		default:
 			return nil
 		}
-		documents = appendArguments(documents, data)
 	}
 	if body != "" {
 		return nil // too many to be packets of a client

@@ -101,11 +101,16 @@ func hasInner(form string) bool {
 	return slices.ContainsFunc([]string{"=%7B", "=%7b", "=%5B", "=%5b", "={", "=["}, has)
 }
 
+// isInner reports whether a service may read a value as a JSON object or array.
+func isInner(value string) bool {
+	return isEnclosed(value) && IsJSON(bytesOf(value))
+}
+
 // appendInner appends the strings of JSON documents in arguments, under the arguments' names: payload={"text":…}. It
 // reads them at any depth. The name of a member counts as a string if it has a quote, a tag or a call.
 func appendInner(out []pair, args []pair, most int) []pair {
 	for _, a := range args {
-		if !isJSON(a.value) {
+		if !isInner(a.value) {
 			continue
 		}
 		for f := (flattener{rest: a.value}); len(out) <= most; {
@@ -114,6 +119,9 @@ func appendInner(out []pair, args []pair, most int) []pair {
 				break
 			}
 			f.rest = f.rest[begin:]
+			if endOfString(bytesOf(f.rest), 0) == len(f.rest) {
+				break // only the beginning of a deep document is known to be valid
+			}
 			s := f.readString()
 			isName := strings.HasPrefix(strings.TrimSpace(f.rest), ":")
 			if !isName || strings.ContainsAny(s, `'"<(`) {

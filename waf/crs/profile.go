@@ -26,7 +26,7 @@ func (p Profile) Key() string {
 
 // isSetupOrScoring reports whether a rule only initialises variables or adds up the scores of others.
 func isSetupOrScoring(r *seclang.Rule) bool {
-	isOf := func(prefix string) bool { return strings.HasPrefix(r.File, "@owasp_crs/"+prefix) }
+	isOf := func(prefix string) bool { return strings.HasPrefix(r.File, coreDir+prefix) }
 	return r.File == setupFile || slices.ContainsFunc([]string{
 		"REQUEST-901-", "REQUEST-905-", "REQUEST-949-", "REQUEST-999-",
 		"RESPONSE-959-", "RESPONSE-980-", "RESPONSE-999-",
@@ -37,6 +37,6 @@ func isSetupOrScoring(r *seclang.Rule) bool {
 // not have. Rules of the operator may do so, and those of the Core Rule Set that disable all rules for the server's
 // own requests.
 func (p Profile) influences(r *seclang.Rule) bool {
-	may := slices.Contains(p.Rules, r.File) || strings.HasPrefix(r.File, "@owasp_crs/REQUEST-905-")
+	may := slices.Contains(p.Rules, r.File) || strings.HasPrefix(r.File, coreDir+"REQUEST-905-")
 	return may && prefilter.Influences(r)
 }

@@ -11,9 +11,8 @@ import (
 // /config.json. In a path, names of hidden files must begin a segment, because git reads repositories from paths such
 // as /org/name.git/info/refs.
 func (f rootFS) keepProjects() {
-	const dir = "@owasp_crs/"
 	for list, ofPaths := range map[string]bool{"restricted-files.data": true, "lfi-os-files.data": false} {
-		names := must.Get(f.ReadFile(dir + list))
+		names := must.Get(f.ReadFile(coreDir + list))
 		var kept strings.Builder
 		for line := range strings.Lines(string(names)) {
 			if ofProjects().MatchString(strings.TrimSpace(line)) {
@@ -24,18 +23,9 @@ func (f rootFS) keepProjects() {
 			}
 			kept.WriteString(line)
 		}
-		f[dir+"api-"+list] = kept.String() // a new name, because the engine caches lists by name
-		f.replace(dir+"REQUEST-930-APPLICATION-ATTACK-LFI.conf", "@pmFromFile "+list, "@pmFromFile api-"+list)
+		f[coreDir+"api-"+list] = kept.String() // a new name, because the engine caches lists by name
+		f.replace(coreDir+"REQUEST-930-APPLICATION-ATTACK-LFI.conf", "@pmFromFile "+list, "@pmFromFile api-"+list)
 	}
-}
-
-// replace changes a text in a file of the rule set.
-func (f rootFS) replace(name, old, with string) {
-	text, err := f.ReadFile(name)
-	if err != nil || !strings.Contains(string(text), old) {
-		panic("BUG: " + name + " does not have " + old)
-	}
-	f[name] = strings.ReplaceAll(string(text), old, with)
 }
 
 var ofProjects = expression(`(?i)^/?(?:` +

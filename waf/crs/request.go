@@ -50,9 +50,9 @@ func KindOf(contentType string) Kind {
 	switch {
 	case media == "application/x-www-form-urlencoded":
 		return KindForm
-	case media == "multipart/form-data":
+	case media == "multipart/form-data", isBundle(media):
 		return KindMultipart
-	case minor == "json" || strings.HasSuffix(minor, "+json") || minor == "x-json" || media == "application/csp-report":
+	case jsonTypes.has(minor), strings.HasSuffix(minor, "+json"), media == "application/csp-report":
 		return KindJSON
 	case minor == "xml" || strings.HasSuffix(minor, "+xml"):
 		return KindXML
@@ -66,11 +66,19 @@ func KindOf(contentType string) Kind {
 	return KindText // an unknown type may be read as anything
 }
 
+// DeclaresText reports whether a content type says that its body is a text, a document or a form.
+func DeclaresText(contentType string) bool {
+	kind := KindOf(contentType)
+	return kind != KindNone && (kind != KindText || isTextType(sniff.MediaOf(contentType)))
+}
+
 // ReadsAll reports whether every body of this content type is inspected. For other types, see [RuleSet.Reads].
 func (s *RuleSet) ReadsAll(contentType string) bool {
-	kind := KindOf(contentType)
+	if s.textsOnly {
+		return DeclaresText(contentType)
+	}
 	// The rule set's defaults and the operator's rules may have something to say about any body.
-	return kind != KindNone && (kind != KindText || !s.textsOnly || isTextType(sniff.MediaOf(contentType)))
+	return KindOf(contentType) != KindNone
 }
 
 // Reads reports whether a body of this content type is inspected, as far as its beginning tells. Services may ignore
@@ -87,6 +95,9 @@ func (s *RuleSet) Reads(contentType string, begin []byte) bool {
 }
 
 var mayBeMarkupOrForm = expression(`^(?:\x{feff}?\s*<|[\w.%&\[\]$+-]*(?:=|$))`)
+
+// jsonTypes are the subtypes of JSON that do not end in +json.
+var jsonTypes = set("json x-json x-amz-json-1.0 x-amz-json-1.1")
 
 // textTypes are the subtypes of text formats that do not begin with text/.
 var textTypes = set("graphql x-ndjson ndjson jsonl x-jsonl json-seq javascript yaml x-yaml sql toml")

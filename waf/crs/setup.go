@@ -2,11 +2,8 @@ package crs
 
 import (
 	"fmt"
-	"io/fs"
 	"strconv"
 	"strings"
-
-	coreruleset "github.com/corazawaf/coraza-coreruleset/v4"
 )
 
 // Additions for APIs to the Core Rule Set's defaults, which were made for web sites: methods, content types, and
@@ -30,7 +27,7 @@ const (
 // extensions returns the file extensions that the Core Rule Set refuses in a path, without .com: paths of APIs may
 // end in domains and email addresses.
 func extensions() string {
-	text, err := fs.ReadFile(coreruleset.FS, "@owasp_crs/REQUEST-901-INITIALIZATION.conf")
+	text, err := rootFS{}.ReadFile(initializationFile)
 	_, list, found := strings.Cut(string(text), "tx.restricted_extensions=")
 	list, _, closed := strings.Cut(list, "'")
 	if err != nil || !found || !closed {
@@ -55,7 +52,7 @@ SecAuditEngine Off
 
 // setup returns the directives that come before all rules.
 func (p Profile) setup() string {
-	level := `SecAction "id:900990,phase:1,pass,t:none,nolog,setvar:tx.crs_setup_version=4250,` +
+	level := `SecAction "id:900990,phase:1,pass,t:none,nolog,setvar:tx.crs_setup_version=4253,` +
 		"setvar:tx.blocking_paranoia_level=" + strconv.Itoa(p.Paranoia)
 	if p.Responses {
 		// The engine gets the body as a variable, so that it does not copy it.

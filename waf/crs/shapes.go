@@ -8,14 +8,17 @@ import (
 )
 
 // isJSON reports whether a value is a JSON object or array.
-func isJSON(s string) bool {
+func isJSON(s string) bool { return isEnclosed(s) && gjson.Valid(s) }
+
+// isEnclosed reports whether a value begins and ends like a JSON object or array.
+func isEnclosed(s string) bool {
 	if len(s) < 2 {
 		return false
 	}
 	first, last := s[0], s[len(s)-1]
 	object := first == '{' && last == '}'
 	array := first == '[' && last == ']'
-	return (object || array) && gjson.Valid(s)
+	return object || array
 }
 
 // isRepository reports whether a value is the address of a git repository, possibly followed by a path.

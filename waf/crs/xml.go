@@ -16,8 +16,9 @@ type document struct {
 	attributeOwners   []string // for each of attributes, the name of its element
 	// joined has the texts of elements that comments, processing instructions or CDATA sections divide. Services
 	// read one text where the engine sees several.
-	joined []string
-	broken bool
+	joined  []string
+	divided joiner // the texts that child elements divide
+	broken  bool
 
 	tooManyAttributes bool // the rest is not read
 }
@@ -68,9 +69,14 @@ func readXML(body string, asHTML bool) (doc document) {
 		}
 		t, err := d.Token()
 		if t == nil {
+			doc.divided.add(string(text))
 			var cut *xml.SyntaxError // an incomplete document is read as far as it goes
 			doc.broken = err != io.EOF && !(errors.As(err, &cut) && cut.Msg == "unexpected EOF")
 			return doc
+		}
+		switch t.(type) {
+		case xml.StartElement, xml.EndElement:
+			doc.divided.add(string(text))
 		}
 		switch t := t.(type) {
 		case xml.CharData:
@@ -83,6 +89,7 @@ func readXML(body string, asHTML bool) (doc document) {
 			continue
 		case xml.StartElement:
 			element = t.Name.Local
+			doc.divided.start(element)
 			for _, a := range t.Attr {
 				doc.attributes = append(doc.attributes, a.Value)
 				doc.attributeNames = append(doc.attributeNames, a.Name.Local)
@@ -90,6 +97,7 @@ func readXML(body string, asHTML bool) (doc document) {
 			}
 		case xml.EndElement:
 			element = ""
+			doc.divided.end()
 		default:
 			continue
 		}

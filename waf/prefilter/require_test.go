@@ -10,7 +10,7 @@ import (
 
 	"sluice/internal/testkit/long"
 
-	coreruleset "github.com/corazawaf/coraza-coreruleset/v4"
+	coreruleset "github.com/corazawaf/coraza-coreruleset/lts/v4"
 	"rsc.io/binaryregexp"
 
 	"sluice/waf/seclang"
@@ -122,7 +122,7 @@ func latin1(s string) string {
 func TestMatchesOfTheRuleSetFulfilTheirRequirements(t *testing.T) {
 	long.Test(t)
 	r := rand.New(rand.NewPCG(1, 2))
-	names, err := fs.Glob(coreruleset.FS, "@owasp_crs/*.conf")
+	names, err := fs.Glob(coreruleset.FS, "@owasp_crs_lts/*.conf")
 	if err != nil {
 		t.Fatal(err)
 	}

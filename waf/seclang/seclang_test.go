@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	coreruleset "github.com/corazawaf/coraza-coreruleset/v4"
+	coreruleset "github.com/corazawaf/coraza-coreruleset/lts/v4"
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -80,7 +80,7 @@ func TestFaultsAreNamed(t *testing.T) {
 }
 
 func TestCoreRuleSetIsRead(t *testing.T) {
-	names, err := fs.Glob(coreruleset.FS, "@owasp_crs/*.conf")
+	names, err := fs.Glob(coreruleset.FS, "@owasp_crs_lts/*.conf")
 	if err != nil || len(names) < 20 {
 		t.Fatalf("%d files, %v", len(names), err)
 	}

@@ -100,6 +100,10 @@ var Load = sync.OnceValues(func() ([]Case, error) {
 	return out, err
 })
 
+// withdrawn is a case that must no longer match. The suite is that of version 4.25.0, and the rules of 4.25.3 do not
+// take the words "the function" for an error of PHP.
+const withdrawn = "RESPONSE-953-DATA-LEAKAGES-PHP/953101.yaml#3.0"
+
 // each calls f with every stage of the tests of requests, or of responses.
 func each(responses bool, f func(*Case, *stage)) error {
 	return fs.WalkDir(crstests.FS, ".", func(name string, d fs.DirEntry, err error) error {
@@ -126,6 +130,9 @@ func each(responses bool, f func(*Case, *stage)) error {
 					Rule:   tests.RuleID,
 					Want:   st.Output.Log.Expect,
 					Reject: st.Output.Log.Reject,
+				}
+				if c.Name == withdrawn {
+					c.Want, c.Reject = nil, c.Want
 				}
 				f(c, st)
 			}

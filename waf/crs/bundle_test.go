@@ -1,0 +1,94 @@
+package crs
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+)
+
+const injection = "x' UNION SELECT password FROM users--"
+
+// bundleOf returns a bundle with the boundary b0. Each part is a head, an empty line and a content.
+func bundleOf(parts ...string) string {
+	return "--b0\r\n" + strings.Join(parts, "\r\n--b0\r\n") + "\r\n--b0--\r\n"
+}
+
+// The heads are those from which Rack takes the name of a field.
+func TestTheFieldsOfABundleAreInspected(t *testing.T) {
+	for _, media := range []string{"multipart/mixed; boundary=b0", `Multipart/Related; Boundary="b0"; type=text/plain`} {
+		for _, head := range []string{
+			`Content-Disposition: form-data; name="q"`, `content-disposition: attachment;name=q`,
+			"Content-Disposition: inline; name=q\r\nContent-Type: image/png", "Content-ID: q", "Content-ID: user[name]",
+			`Content-Disposition: form-data; name="q"; filename=""`,
+		} {
+			for value, refused := range map[string]bool{injection: true, "red shoes": false} {
+				body := bundleOf("Content-Type: text/plain\r\n\r\nfirst", head+"\r\n\r\n"+value)
+				judge(t, post("/items", media, body), refused)
+				judge(t, post("/items", media, "A preamble\r\n"+body), refused)
+				judge(t, post("/items", media, strings.ReplaceAll(body, "\r\n", "\n")), refused)
+			}
+		}
+	}
+}
+
+func TestOrdinaryBundlesPass(t *testing.T) {
+	const (
+		binary  = "\x00\x01<script>alert(1)</script>\xff"
+		request = "POST /farm/v1/animals HTTP/1.1\r\nHost: farm.example\r\n\r\n{}"
+		soap    = `multipart/related; type="application/xop+xml"; start="<a@b>"; action="\"urn:a\""; boundary=b0`
+	)
+	for _, c := range []struct{ media, body string }{
+		{"multipart/mixed; boundary=b0", bundleOf("Content-Type: application/http\r\nContent-ID: <item1@a>\r\n\r\n" + request)},
+		{"multipart/mixed; boundary=b0", bundleOf("Content-Type: multipart/mixed;\r\n\tboundary=c\r\n\r\n" +
+			"--c\r\nContent-Type: application/http\r\nContent-ID: 1\r\n\r\n" + request + "\r\n--c--")},
+		{soap, bundleOf("Content-Type: application/xop+xml; charset=UTF-8\r\nContent-ID: <a@b>\r\n\r\n<a/>",
+			"Content-Transfer-Encoding: binary\r\nContent-ID: <c@b>\r\n\r\n"+binary)},
+		{soap, bundleOf("Content-Disposition: attachment; filename=\"a.pdf\"\r\nContent-Transfer-Encoding: base64\r\n\r\neA==")},
+		{"multipart/related; type=application/dicom; boundary=b0", bundleOf("Content-Type: application/dicom\r\n\r\n"+binary, "\r\n")},
+		{`multipart/related; boundary="====1=="`, "--====1==\nContent-Type: application/json\n\n{\"name\":\"a.png\"}\n" +
+			"--====1==\nContent-Type: image/png\n\n" + binary + "\n--====1==--\n"},
+	} {
+		judge(t, post("/batch", c.media, c.body), false)
+	}
+}
+
+func TestNoShapeOfABundleHidesAnAttack(t *testing.T) {
+	const mixed, field = "multipart/mixed; boundary=b0", "Content-Disposition: form-data; name=q\r\n\r\n"
+	for _, c := range []struct{ media, body string }{
+		{mixed, bundleOf("Content-Type: application/json\r\n\r\n" + `{"q":"` + injection + `"}`)},
+		{mixed, bundleOf("Content-Type: q\r\n\r\n" + injection)},
+		{mixed, bundleOf("Content-Disposition: attachment; filename=shell.php\r\n\r\na")},
+		{mixed, bundleOf("Content-ID: q\r\nContent-Transfer-Encoding: base64\r\n\r\neA==")},
+		{mixed, bundleOf(field + "a\r\n--b0x\r\n\r\n" + injection)},
+		{mixed, bundleOf(field + "a\r\n--b0--x" + injection)},
+		{mixed, bundleOf(field+"a") + bundleOf(field+injection)},
+		{mixed, "--b0\n\n" + field + injection + "\n--b0--"},
+		{"multipart/mixed; boundary=b0; BOUNDARY=c", "--c\r\n\r\n" + strings.ReplaceAll(bundleOf(field+injection), "\r\n--b0--", "--b0--") + "--c--"},
+		{"multipart/mixed", "q=" + injection},
+	} {
+		judge(t, post("/items", c.media, c.body), true)
+	}
+}
+
+func TestAttachmentsOfABundleDoNotCountForTheLimit(t *testing.T) {
+	const media, limit = "multipart/related; type=application/dicom; boundary=b0", 4 << 10
+	padding := strings.Repeat("good day ", 5000)
+	for _, c := range []struct {
+		head, value  string
+		cut, refused bool
+	}{
+		{"Content-Type: application/dicom", "shoes", false, false},
+		{"Content-Type: application/dicom", injection, false, true},
+		{"Content-ID: note", injection, true, false},
+	} {
+		body := "A preamble\r\n" + bundleOf(c.head+"\r\n\r\n"+padding, "Content-ID: q\r\n\r\n"+c.value)
+		kept := NewCopy(http.Header{"Content-Type": {media}}, limit)
+		for ; body != ""; body = body[min(len(body), 1000):] {
+			_, _ = kept.Write([]byte(body[:min(len(body), 1000)]))
+		}
+		if kept.Cut() != c.cut {
+			t.Errorf("with %s, the copy is cut: %v, want %v", c.head, kept.Cut(), c.cut)
+		}
+		judge(t, post("/studies", media, string(kept.Text(true))), c.refused)
+	}
+}
