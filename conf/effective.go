@@ -56,6 +56,8 @@ const hashRounds = 4096
 func hash(d *Document) string {
 	shared := d.withoutNode()
 	shared.Tests = nil // they change no response
+	// Nodes of all releases compare this hash, and in some of them pass is the default.
+	shared.WAF.Limits.Over = cmp.Or(shared.WAF.Limits.Over, "pass")
 	sum := shared.digest()
 	const salt = "sluice configuration hash 1"
 	return hex.EncodeToString(must.Get(pbkdf2.Key(sha256.New, string(sum[:]), []byte(salt), hashRounds, 6)))

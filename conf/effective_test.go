@@ -83,6 +83,14 @@ routes:
 	}
 }
 
+// Nodes of 0.11.0 give both files one hash, but a reload must tell them apart.
+func TestOverPassKeepsTheHashAndIsAChange(t *testing.T) {
+	absent, pass := parseText(t, "waf: {mode: block}\n"), parseText(t, "waf: {mode: block, limits: {over: pass}}\n")
+	if absent.Hash() != pass.Hash() || absent.Same(pass) {
+		t.Errorf("the hashes are %s and %s, and the files are the same: %v", absent.Hash(), pass.Hash(), absent.Same(pass))
+	}
+}
+
 func TestHashFollowsTheMeaning(t *testing.T) {
 	const base = "admin: {token: 0123456789abcdef}\nnode: {name: a}\nlogs: {level: info}\n"
 	hashOf := func(text string) string { return parseText(t, text).Hash() }

@@ -34,12 +34,15 @@ func (l *IPLists) deniesPartOf(network Prefix) bool {
 // wafRanks orders the values of mode, and those of over, by strictness.
 var wafRanks = map[string]int{"off": 1, "pass": 1, "detect": 2, "deny": 3, "block": 3}
 
+// rankOfAbsentOver is between pass and deny, because only texts are rejected without waf.limits.over.
+const rankOfAbsentOver = 2
+
 func (w *RouteWAF) effectOn(top *WAF) effect {
 	e := effectOfLevel(wafRanks[w.Mode], wafRanks[top.Mode])
 	e |= effectOfLevel(w.Paranoia, top.Paranoia)
 	e |= effectOfBound(cmp.Or(w.Threshold, top.Threshold), top.Threshold)
 	e |= effectOfLevel(w.Body, top.Limits.Body)
-	e |= effectOfLevel(wafRanks[w.Over], wafRanks[top.Limits.Over])
+	e |= effectOfLevel(wafRanks[w.Over], cmp.Or(wafRanks[top.Limits.Over], rankOfAbsentOver))
 	if w.Expects != "" {
 		e |= loosens
 	}

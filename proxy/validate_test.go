@@ -228,19 +228,31 @@ func TestPathParametersSkipNoValidation(t *testing.T) {
 	}
 }
 
-// A body that is too large to be held in memory, such as most uploads, goes to the service without a check. The
-// rest of the request is checked against the document.
+// A body that is too large to be held in memory cannot be validated. With enforce, it passes only on a route that is
+// meant for such bodies.
 func TestALargeBodyIsNotHeldToADocument(t *testing.T) {
 	large := `{"name":"a","x":"` + strings.Repeat("x", 2<<10) + `"}`
-	for settings, want := range map[string]int{", validate: enforce": 200, ", validate: report": 200, ", validate: 'off'": 200} {
-		g := described(t, settings, "waf: {limits: {body: 1KiB}}\n")
-		a := g.send("POST", "/api/items", "application/json", large)
-		if a.StatusCode != want || want == 200 && a.body != large {
-			t.Errorf("%s: %d, %d of %d bytes", settings, a.StatusCode, len(a.body), len(large))
+	const more = `  - {path: /large/*, service: app, auth: none, strip: /large, max_body: 1MiB}
+waf: {limits: {body: 1KiB}}
+`
+	for _, c := range []struct {
+		validate, path, media string
+		want                  int
+	}{
+		{"enforce", "/api/items", "application/json", 413},
+		{"enforce", "/api/items", "application/merge-patch+json", 413},
+		{"enforce", "/large/items", "application/json", 200},
+		{"report", "/api/items", "application/json", 200},
+		{"'off'", "/api/items", "application/json", 200},
+	} {
+		g := described(t, ", validate: "+c.validate, more)
+		a := g.send("POST", c.path, c.media, large)
+		if a.StatusCode != c.want || c.want == 200 && a.body != large {
+			t.Errorf("%+v: %d, %d of %d bytes", c, a.StatusCode, len(a.body), len(large))
 		}
 		told := strings.Contains(g.events.text(), `"action":"report","rule":"too_large"`)
-		if told == strings.Contains(settings, "off") {
-			t.Errorf("%s: events %s", settings, g.events.text())
+		if told != (c.want == 200 && c.validate != "'off'") {
+			t.Errorf("%+v: events %s", c, g.events.text())
 		}
 	}
 }

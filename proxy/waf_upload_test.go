@@ -41,7 +41,7 @@ routes: [{path: /*, service: app, auth: none}]
 		{"an attack before a file", field(sqli) + file + end, 403, "block <nil>"},
 		{"an attack behind a file", file + field(sqli) + end, 403, "block <nil>"},
 		{"an attack behind two files", file + file + field(sqli) + end, 403, "block <nil>"},
-		{"a long field", field(strings.Repeat("good day ", 20_000)) + end, 200, "detect body"},
+		{"a long field", field(strings.Repeat("good day ", 20_000)) + end, 413, "block body"},
 	}
 	for i, c := range requests {
 		for _, known := range []bool{true, false} { // whether the length is known

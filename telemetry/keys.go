@@ -86,6 +86,12 @@ const SharedSecret = "which needs a shared secret"
 // MaxBodySetting is the name of a route's max_body for [BodyOver].
 const MaxBodySetting = "max_body"
 
+// The names for [BodyOver] of the sizes that the firewall inspects, and that are validated.
+const (
+	InspectedBodySetting = "the route's waf.body or waf.limits.body"
+	ValidatedBodySetting = "waf.limits.body for validate: enforce"
+)
+
 // BodyOver returns the field error of a request whose body is larger than the size that a setting allows.
 func BodyOver(setting, size string) string {
 	return "the body exceeds " + setting + ", which is " + size

@@ -129,8 +129,9 @@ func (c *compiler) addRoutes(rules []store.SecurityRule) {
 
 func (c *compiler) policiesOf(route *conf.Route, rules []store.SecurityRule) *routePolicies {
 	isUsual := !hasOwnSettings(&c.doc.WAF, route, rules)
-	if isUsual && c.out.usual != nil {
-		return c.out.usual
+	usual := &c.out.usual[overOf(&c.doc.WAF, route)]
+	if isUsual && *usual != nil {
+		return *usual
 	}
 	s := settingsOf(&c.doc.WAF, route, rules)
 	policies := &routePolicies{all: c.policy(s, ""), byTenant: map[string]Policy{}}
@@ -138,7 +139,7 @@ func (c *compiler) policiesOf(route *conf.Route, rules []store.SecurityRule) *ro
 		policies.byTenant[tenant] = c.policy(s, tenant)
 	}
 	if isUsual {
-		c.out.usual = policies
+		*usual = policies
 	}
 	return policies
 }
@@ -178,7 +179,7 @@ func (c *compiler) requestPolicy(s *routeSettings, tenant string) *RequestPolicy
 		ruleSet:            set,
 		paranoia:           paranoia,
 		blocks:             mode == "block",
-		forwardsLarge:      cmp.Or(route.Over, l.Over) == "pass",
+		over:               s.over,
 		forwardsOnOverload: s.Engine.Overload == "pass",
 		modeGiven:          mode == "block" || own.Mode != "" || route.Mode != "" || c.doc.Given("waf.mode"),
 		bansNobody:         mode == onlyReport,

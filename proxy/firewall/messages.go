@@ -114,5 +114,10 @@ func (p *RequestPolicy) runMessages(r crs.Request, form envelope.Form, copied []
 	if texts.compressed {
 		r.Packed = len(copied)
 	}
+	if texts.truncated && !texts.declaredJSON && p.over == denyTexts { // Protobuf may begin like JSON
+		lenient := *p
+		lenient.over = denyNone
+		p = &lenient
+	}
 	return p.run(&r, nil, texts.truncated)
 }

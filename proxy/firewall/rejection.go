@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"sluice/proxy/reject"
+	"sluice/telemetry"
 )
 
 // rejections has the response for each reason.
@@ -19,7 +20,7 @@ var rejections = [...]reject.Rejection{
 func (r *Rejection) Response() *reject.Rejection {
 	rej := rejections[r.Reason]
 	if r.Reason == TooLarge {
-		rej = *reject.BodyOver("the route's waf.body or waf.limits.body", int64(r.Limit))
+		rej = *reject.BodyOver(telemetry.InspectedBodySetting, int64(r.Limit))
 	}
 	rej.NotRPC = r.NotRPC
 	return &rej

@@ -179,7 +179,7 @@ func (p *RequestPolicy) readBody(h http.Header, b *body.Request) (body.Result, e
 	switch {
 	case !p.alwaysReads(h):
 		return b.ReadPrefix(p.bodyLimit(), func(begin []byte) bool { return p.mayRead(h, begin, b.Account()) })
-	case p.forwardsLarge:
+	case p.over != denyAll:
 		return b.ReadPrefix(p.bodyLimit(), nil)
 	}
 	return b.ReadAll(p.bodyLimit())

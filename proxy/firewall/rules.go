@@ -12,8 +12,8 @@ import (
 
 // Rules are the policies of all routes of one configuration. They are immutable. The zero value has no routes.
 type Rules struct {
-	routes []namedPolicies // in the order of the configuration
-	usual  *routePolicies  // which the routes without settings of their own share; nil: there is none
+	routes []namedPolicies         // in the order of the configuration
+	usual  [numOver]*routePolicies // which the routes without settings of their own share; nil: there is none
 
 	// A rule set that could not be built is nil.
 	byFingerprint map[string]*crs.RuleSet // of their profiles, which covers the content of files

@@ -16,6 +16,7 @@ import (
 type routeSettings struct {
 	conf.WAF
 	route      conf.RouteWAF // takes precedence where it is not zero
+	over       over
 	exclusions []exclusion
 }
 
@@ -52,7 +53,7 @@ func hasOwnSettings(global *conf.WAF, route *conf.Route, rules []store.SecurityR
 
 // settingsOf returns the settings of a route. The rules are sorted by bySpecificity.
 func settingsOf(global *conf.WAF, route *conf.Route, rules []store.SecurityRule) *routeSettings {
-	s := &routeSettings{WAF: *global}
+	s := &routeSettings{WAF: *global, over: overOf(global, route)}
 	if route.WAF != nil {
 		s.route = *route.WAF
 	}
@@ -73,6 +74,22 @@ func settingsOf(global *conf.WAF, route *conf.Route, rules []store.SecurityRule)
 		}
 	}
 	return s
+}
+
+// overOf returns which large bodies a route rejects. If no setting says so, a larger max_body shows that the route is
+// meant for them.
+func overOf(global *conf.WAF, route *conf.Route) over {
+	var own conf.RouteWAF
+	if route.WAF != nil {
+		own = *route.WAF
+	}
+	switch setting := cmp.Or(own.Over, global.Limits.Over); {
+	case setting == "deny":
+		return denyAll
+	case setting == "pass", route.MaxBody > cmp.Or(own.Body, global.Limits.Body):
+		return denyNone
+	}
+	return denyTexts
 }
 
 // onlyReport is the mode detect when a security rule sets it. Operators do that to let false positives pass, so its

@@ -29,6 +29,8 @@ type Check struct {
 	Accept   *Accept   // of the route; nil: anything
 	Document *Document // of the service; nil: none
 	MaxBody  int       // that is read, in bytes
+	// TakesLarge says that the route's max_body is above MaxBody, so that larger bodies are meant to pass unvalidated.
+	TakesLarge bool
 
 	Request        *rewrite.Request
 	Body           *body.Request
@@ -72,7 +74,13 @@ func (c *Check) Run() *reject.Rejection {
 			r.Boundary = parameters["boundary"] // without one it is not a form
 		}
 	}
-	return c.judgeFaults(found.Check(&r), unread)
+	faults := found.Check(&r)
+	isInvalid := len(faults) > 0 && faults[0].Type != openapi.Undecided
+	hasFiles := media == "multipart/form-data"
+	if unread && c.Document.rejects && !c.TakesLarge && !hasFiles && !isInvalid { // padding would hide any fault
+		return reject.BodyOver(telemetry.ValidatedBodySetting, int64(c.MaxBody))
+	}
+	return c.judgeFaults(faults, unread)
 }
 
 // findOperation finds the request in the document of its service, and names the operation in the record and the

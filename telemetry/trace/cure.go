@@ -55,6 +55,12 @@ func (r *rejection) cures() []string {
 		return []string{"a higher max_body on the route " + r.Route + " would admit the request; " +
 			"if only this path takes large bodies, raise it on a copy of the route for this path, " +
 			"because by default the firewall inspects only a body's first MiB, and a larger body is not validated"}
+	case r.Origin == "body-too-large" && telemetry.IsBodyOver(r.Error, telemetry.InspectedBodySetting):
+		return []string{"a higher waf.body on the route " + r.Route + " would have the whole body inspected; " +
+			"`waf: {over: pass}` there would admit it with only its beginning inspected"}
+	case r.Origin == "body-too-large" && telemetry.IsBodyOver(r.Error, telemetry.ValidatedBodySetting):
+		return []string{"a higher waf.limits.body would have the whole body validated; a max_body above that size " +
+			"on the route " + r.Route + ", such as `max_body: 100MiB`, would admit it unvalidated"}
 	case invalid:
 		return []string{"the request does not match the OpenAPI document of the service " + r.Service +
 			", so correct the client or the document; validate: report in the service's openapi would admit it, " +
