@@ -23,7 +23,7 @@ tiers: {standard: {requests: 1000}, premium: {requests: 5000}, gold: {requests: 
 services: {items: {upstreams: ["http://127.0.0.1:1"]}, next: {upstreams: ["http://127.0.0.1:2"]}}
 authorizers: {guard: {service: next, protocol: forward_auth, path: /check}}
 routes:
-  - {path: /api/*, service: items, strip: /api}
+  - {path: /api/*, service: items, strip: /api, opens: [/api/office, "/api/orgs/{org}", /api/guarded, /api/mcp]}
   - {path: /api/admin/*, service: items, require: [admin]}
   - {path: /api/export, service: items, strip: /api, limit: {requests: 10, per: 10s}}
   - {path: /orders/*, service: items, https_only: true}
@@ -221,7 +221,8 @@ func TestPrintedTestsPinEachCondition(t *testing.T) {
 		{all, "staff, ", ""}, {all, ", admin", ""}, {all, ", require: [staff, admin]", ""},
 		{all, ", ip: {allow: [10.0.0.0/8]}", ""}, {all, ", tenants: [acme]", ""}, {all, ", tiers: [gold]", ""},
 		{wide, "POST, ", ""}, {wide, ", DELETE", ""}, {wide, "b.example", "bb.example"},
-		{"{path: /*, service: s, authorizer: a}, {path: /admin, service: s, require: [admin]}", "/admin", "/admins"},
+		{`{path: /*, service: s, authorizer: a}, {path: /admin, service: s, require: [admin], authorizer: ""}`,
+			"/admin", "/admins"},
 		{"{path: /*, service: s}, {path: /admin, service: s, authorizer: a}", "/admin", "/admins"},
 		{"{path: /*, service: s}, {path: /own, service: s, authorizer: names}", "/own", "/won"},
 		{"{path: /*, service: s, authorizer: a}", "audience: api", "audience: apo"},

@@ -44,13 +44,13 @@ authorizers:
   names: {service: decider, copy_headers: [X-Tenant-ID]}
   checks: {service: decider}
 routes:
-  - {path: /api/*, service: app, strip: /api}
+  - {path: /api/*, service: app, strip: /api, opens: [/api/admin, /api/named, /api/checked]}
   - {path: /admin, service: app, methods: [GET], require: [admin]}
   - {path: /optional, service: app, auth: optional}
   - {path: /open, service: app, auth: none}
-  - {path: /mixed/x, service: app, tenants: [vip]}
+  - {path: /mixed/x, service: app, tenants: [vip], timeout: 9s}
   - {path: /mixed/*, service: app, auth: none}
-  - {path: /named, service: app, tenants: [vip]}
+  - {path: /named, service: app, tenants: [vip], authorizer: ""}
   - {path: /named, service: app, authorizer: names}
   - {path: /checked, service: app, authorizer: checks}
 waf: {detector: {logins: {/api/door: [200], /api/chat/sessions: []}}}

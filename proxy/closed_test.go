@@ -47,7 +47,7 @@ routes:
 func TestRoutesWithOnePathShareNoCachedDecision(t *testing.T) {
 	g := newAsking(t, "cache: {for: 1h, by: caller}", `
   - {path: /items, methods: [GET], service: app, authorizer: sso}
-  - {path: /items, methods: [DELETE], service: app, authorizer: sso}
+  - {path: /items, methods: [POST, PUT, PATCH, DELETE], service: app, authorizer: sso}
 `)
 	token := "Authorization: " + g.token(issuer.Claims{Tenant: "acme"})
 	if a := g.get("/items", token); a.StatusCode != 200 {

@@ -142,12 +142,12 @@ routes:
   - {path: /tokens/*, service: app}
   - {path: /open/*, service: app, auth: none, cost: 0}
   - {path: /sessions/*, service: app, authorizer: sessions}
-  - {path: /mixed/*, service: app, tenants: [vip]}
+  - {path: /mixed/*, service: app, tenants: [vip], authorizer: ""}
   - {path: /mixed/*, service: app, authorizer: sessions}
   - {path: /first/*, service: app, tenants: [web], authorizer: sessions}
   - {path: /first/*, service: app}
   - {path: /bearer/*, service: app, authorizer: bearer}
-  - {path: /bearer/*, service: app, tenants: [vip]}
+  - {path: /bearer/*, service: app, tenants: [vip], authorizer: ""}
   - {path: /unplaced/*, service: app, tenants: [web], authorizer: names}
   - {path: /unplaced/*, service: app}
   - {path: /names/*, service: app, authorizer: names}

@@ -20,8 +20,8 @@ tiers: {standard: {requests: 1000}, gold: {requests: 1000}}
 limits: {default_tier: standard}
 routes:
   - {path: /*, service: app}
-  - {name: gold, path: /items/*, service: app, tiers: [gold]}
-  - {name: acme, path: /items/*, service: app, tenants: [acme]}
+  - {name: gold, path: /items/*, service: app, tiers: [gold], timeout: 9s}
+  - {name: acme, path: /items/*, service: app, tenants: [acme], timeout: 9s}
   - {name: write, path: "/items/{id}", service: app, methods: [PUT]}
   - {path: /open/*, service: app, auth: none}
   - {path: /down/*, service: app, maintenance: 30m}

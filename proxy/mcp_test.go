@@ -108,6 +108,7 @@ routes:
      methods: [events/poll], limit: {requests: 2}, tools: {search: {require: [read]}}}}
   - path: /mcp
     service: app
+    require: []
     cors: {origins: ["https://app.example"]}
     mcp:
       audience: https://api.acme.example
@@ -520,7 +521,8 @@ func TestATokenOpensOnlyTheRoutesOfItsAudience(t *testing.T) {
 	}
 
 	// The tenant chooses among routes with different audiences.
-	a.apply(a.text + `  - {path: /own/mcp, service: app, tenants: [globex], mcp: {audience: "https://globex.example"}}` + "\n")
+	a.apply(a.text + `  - {path: /own/mcp, service: app, tenants: [globex], require: [],
+     mcp: {audience: "https://globex.example"}}` + "\n")
 	for tenant, own := range map[string]string{"acme": "https://mcp.example", "globex": "https://globex.example"} {
 		for _, audience := range []string{"https://mcp.example", "https://globex.example"} {
 			a.as(granting("mcp", issuer.Claims{Tenant: tenant, Audience: []string{audience}}))

@@ -23,8 +23,8 @@ func whom(t *testing.T, a answer) string {
 func TestAnAuthorizerNamesTheCaller(t *testing.T) {
 	g := newAsking(t, namesAll, `  - {path: /own/*, service: app, authorizer: sso}
   - {path: /write/*, service: app, authorizer: sso, require: [write]}
-  - {path: /vip/*, service: app, authorizer: sso, tenants: [acme]}
-  - {path: /mixed/*, service: app, tenants: [acme]}
+  - {path: /vip/*, service: app, authorizer: sso, tenants: [acme], timeout: 9s}
+  - {path: /mixed/*, service: app, tenants: [acme], authorizer: "", request: {}}
   - {path: /mixed/*, service: app, tiers: [standard], authorizer: sso, request: {headers: {set: {X-Auth-Own: "1"}}}}
 `)
 	const acme, ada = "X-Answer: X-Tenant-ID=acme", "X-Answer: X-Auth-Subject=ada"
@@ -165,7 +165,7 @@ func TestTenantsWithTheSameSubjectShareNoLimit(t *testing.T) {
 
 func TestATokenPassesATenantsRouteWhoseAuthorizerDoesNotKnowIt(t *testing.T) {
 	g := newAsking(t, namesAll, `  - {path: /mixed, service: app, tenants: [acme], authorizer: sso}
-  - {path: /mixed, service: app}
+  - {path: /mixed, service: app, authorizer: ""}
 `)
 	token := "Authorization: " + g.token(issuer.Claims{Tenant: "globex"})
 	for status, want := range map[string]string{"401": "200 globex auth0|demo", "403": "403", "500": "500"} {

@@ -195,9 +195,9 @@ tiers: {standard: {requests: 3, per: 1h}, premium: {requests: 5, per: 1h}}
 func TestEachRouteAsksForItsOwnCredentials(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(seen), `
 routes:
-  - {path: /api/items/*, service: app, tenants: [acme], auth: optional}
+  - {path: /api/items/*, service: app, tenants: [acme], auth: optional, timeout: 9s}
   - {path: /api/*, service: app}
-  - {path: /open/items/*, service: app, tenants: [acme]}
+  - {path: /open/items/*, service: app, tenants: [acme], timeout: 9s}
   - {path: /open/*, service: app, auth: none}
 `)
 	acme, globex := "Authorization: "+g.token(issuer.Claims{Tenant: "acme"}), "Authorization: "+g.token(issuer.Claims{Tenant: "globex"})

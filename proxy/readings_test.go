@@ -35,11 +35,11 @@ func TestPathsArriveAsWrittenUnlessAnotherRouteIsInReach(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(seen), `
 limits: {anonymous: {requests: 1000}}
 routes:
-  - {path: /*, service: app, auth: none}
+  - {path: /*, service: app, auth: none, opens: [/private/*]}
   - {path: /admin/*, service: app}
   - {path: /users/me, service: app, auth: none}
   - {path: "/users/{id}", service: app}
-  - {path: /api/*, service: app, auth: none, strip: /api}
+  - {path: /api/*, service: app, auth: none, strip: /api, opens: [/api/admin/*, "/api/users/{id}"]}
   - {path: /api/private/*, service: app, strip: /api}
 waf: {bans: [{target: "path=/files/secret/*", reason: private, until: 2999-01-01T00:00:00Z}]}
 `)
@@ -85,7 +85,7 @@ routes:
   - {path: /shop/free, service: app, auth: none}
   - {path: /shop/limited, service: app, auth: none, limit: {requests: 5}}
   - {path: /secure, service: app, auth: none, https_only: true}
-  - {path: /beta, service: app, tenants: [acme]}
+  - {path: /beta, service: app, tenants: [acme], timeout: 9s}
 `)
 	for _, c := range []struct {
 		target string
@@ -129,15 +129,16 @@ func TestARepeatedPrefixSkipsNoRule(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(seen), `
 limits: {anonymous: {requests: 1000}}
 routes:
-  - {path: /api/*, service: app, strip: /api, auth: none}
-  - {path: /api/admin/*, service: app, strip: /api, require: [admin]}
-  - {path: /api/export, service: app, strip: /api, auth: none, limit: {requests: 2}}
+  - {path: /api/*, service: app, strip: /api, auth: none, allow: "", opens: [/api/own/*]}
+  - {path: /api/admin/*, service: app, strip: /api, require: [admin], allow: ""}
+  - {path: /api/export, service: app, strip: /api, auth: none, limit: {requests: 2}, allow: ""}
   - {path: /api/metrics, respond: {status: 404}}
-  - {path: /api/users/*, service: app, strip: /api}
-  - {path: /api/api/users/*, service: app, strip: /api, auth: none}
-  - {path: /ruled/*, service: app, strip: /ruled, auth: optional, allow: '!request.path.startsWith("/ruled/staff")'}
+  - {path: /api/users/*, service: app, strip: /api, allow: ""}
+  - {path: /api/api/users/*, service: app, strip: /api, auth: none, allow: ""}
+  - {path: /ruled/*, service: app, strip: /ruled, auth: optional, allow: '!request.path.startsWith("/ruled/staff")',
+     opens: [/ruled/admin/*, /ruled/users/*, /ruled/metrics, /ruled/own/*]}
   - {path: /own/own/*, service: app, strip: /own, auth: optional, allow: 'request.path.startsWith("/own/own/")'}
-  - {path: /*, service: app, auth: none}
+  - {path: /*, service: app, auth: none, allow: "", opens: [/admin/*, /users/*, /metrics, /own/*]}
 waf: {bans: [{target: "path=/api/secret/*", reason: private, until: 2999-01-01T00:00:00Z}]}
 `)
 	user := "Authorization: " + g.token(issuer.Claims{Tenant: "acme"})
@@ -204,10 +205,10 @@ func TestOnlyOperatorsSetTheFieldsThatChooseAPath(t *testing.T) {
 func TestControlCharactersInAParameterHideNoRoute(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(seen), `
 routes:
-  - {path: /*, service: app, auth: none}
+  - {path: /*, service: app, auth: none, opens: ["/repos/{owner}/{name}/keys"]}
   - {path: "/orgs/{org}/billing", service: app}
   - {path: /teams/*, service: app, auth: none, allow: '!request.path.matches("^/teams/[^/]+/billing$")'}
-  - {path: /api/*, service: app, auth: none, strip: /api}
+  - {path: /api/*, service: app, auth: none, strip: /api, opens: ["/api/orgs/{org}/billing", /api/teams/*]}
   - {path: "/api/repos/{owner}/{name}/keys", service: app, strip: /api}
 waf:
   bans:

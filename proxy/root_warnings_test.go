@@ -6,7 +6,7 @@ import (
 )
 
 func TestTheWarningOfClosedPathsHasTheRouteThatOpensThem(t *testing.T) {
-	const pages = "\n  - {path: /*, service: app, auth: none}\n  - "
+	const pages = "\n  - {path: /*, service: app, auth: none, opens: [/old/*, /a/*]}\n  - "
 	for _, c := range []struct{ root, routes, closed string }{
 		{"/api", "{path: /api/orders/*, service: app}", "/orders/7"},
 		{"/api", `{path: "/api/orders/{id}", service: app, tiers: [standard]}

@@ -50,7 +50,7 @@ func TestARootPathSkipsNoRule(t *testing.T) {
 		{"another entrance hides the path", "/api", `
   - {path: /api/*, service: app, auth: none}
   - {path: /api/metrics, respond: {status: 404}}
-  - {path: /v1/*, service: app, strip: /v1, auth: none}
+  - {path: /v1/*, service: app, strip: /v1, auth: none, opens: [/v1/api/metrics]}
   - {path: /v1/admin/*, respond: {status: 404}}`,
 			map[string]int{"/api/admin/x": 400, "/v1/metrics": 400, "/api/items": 200}},
 		{"a hidden path has a root that another route strips", "/", `
@@ -67,15 +67,16 @@ func TestARootPathSkipsNoRule(t *testing.T) {
 			map[string]int{"/v1/health": 200, "/v1/items": 401, "/tea/items": 200}},
 		{"another route strips the root", "/", `
   - {path: /api/*, service: app, strip: /api}
-  - {path: /v1/*, service: app, strip: /v1, auth: none}
+  - {path: /v1/*, service: app, strip: /v1, auth: none, require: []}
   - {path: /v1/admin/*, service: app, strip: /v1}
-  - {path: "/orgs/{org}/*", service: app, auth: none, request: {path: "/{path.*}"}}`,
+  - {path: "/orgs/{org}/*", service: app, auth: none, require: [], request: {path: "/{path.*}"},
+     opens: ["/orgs/{org}/admin/*"]}`,
 			map[string]int{"/v1/api/admin": 401, "/orgs/7/api/admin": 401, "/v1/api/items": 200}},
 		{"wider routes, and those that differ without a root, change nothing", "/api", `
   - {path: /api/*, service: app, strip: /api}
   - {path: /api/admin/*, service: app, strip: /api}
   - {path: /public/*, service: app, auth: none}
-  - {path: /old/*, service: app, strip: /old, auth: none}`,
+  - {path: /old/*, service: app, strip: /old, auth: none, require: [], opens: [/old/admin/*]}`,
 			map[string]int{"/public/x": 200, "/old/admin": 200}},
 		{"a narrower route that protects nothing rejects nobody", "/api", `
   - {path: /api/*, service: app, auth: optional, request: {headers: {set: {X-Api: "1"}}}, allow: 'request.path.startsWith("/api/")'}
@@ -84,7 +85,7 @@ func TestARootPathSkipsNoRule(t *testing.T) {
   - {path: /*, service: other, auth: none}`,
 			map[string]int{"/api/health": 200, "/api/metrics": 200}},
 		{"another name for a single path is no root", "/", `
-  - {path: /*, service: app, auth: none}
+  - {path: /*, service: app, auth: none, opens: [/health]}
   - {path: /admin/users, service: app}
   - {path: /admin/health, service: app, strip: /admin}`,
 			map[string]int{"/users": 200}},

@@ -79,8 +79,8 @@ func TestAChangeNamesThePoliciesThatMissARoute(t *testing.T) {
 		"a wider path":     {"/api/*", "/*", map[int]string{0: all}},
 		"a removal":        {"/api/* | /*", "/*", map[int]string{0: all}},
 		"no credential":    {"/api/*", "/api/* | /api/x, auth: none", map[int]string{1: security}},
-		"another tenant":   {"/api/*", "/api/* | /api/x, tenants: [b]", map[int]string{1: "address lists (l), " + tier}},
-		"another tier":     {"/api/*", "/api/* | /api/x, tiers: [standard]", map[int]string{1: byPath + ", " + own}},
+		"another tenant":   {"/api/*", "/api/* | /api/x, tenants: [b], cost: 2", map[int]string{1: "address lists (l), " + tier}},
+		"another tier":     {"/api/*", "/api/* | /api/x, tiers: [standard], cost: 2", map[int]string{1: byPath + ", " + own}},
 		"the same name":    {"/api/*", "/api/* | /api/*, headers: {X-A: a}", nil},
 		"a redirect":       {"/api/*", "/api/* | /api/x, redirect: /y", nil},
 		"other paths":      {"/api/*", "/* | /web/* | /api/*", nil},
@@ -153,7 +153,7 @@ func TestALossIsShownUntilItIsRepairedOrHasBeenSeen(t *testing.T) {
 	reloaded(25)
 	saved(many+", timeout: 1s", 0)
 
-	many += "| /b/*, require: [b]"
+	many += "| /b/*, max_body: 1KiB"
 	for i := range 300 {
 		many += fmt.Sprintf("| /b/%d", i)
 	}
