@@ -111,7 +111,7 @@ func TestAnAllowListAloneAdmitsOnlyItsNetworks(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(seen), `routes:
   - {path: /office, service: app, auth: none, ip: {allow: [198.51.100.0/24]}}
   - {path: /local, service: app, auth: none, ip: {allow: [127.0.0.0/8]}}
-  - {path: /exceptions, service: app, auth: none, ip: {allow: [198.51.100.0/24], deny: ["${UNSET:-}"]}}`)
+  - {path: /exceptions, service: app, auth: none, ip: {allow: "${UNSET:-198.51.100.0/24}", deny: []}}`)
 	for path, want := range map[string]int{"/office": 403, "/local": 200, "/exceptions": 200} {
 		if got := g.get(path).StatusCode; got != want {
 			t.Errorf("%s: %d, want %d", path, got, want)

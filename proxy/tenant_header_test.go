@@ -46,8 +46,8 @@ routes:
 func TestOperatorsMaySetXTenantIDBesideARenamedTenantHeader(t *testing.T) {
 	g := newAsking(t, "", "")
 	renamed := strings.Replace(g.text, "tenant_header: {", "tenant_header: {name: X-Org-ID, ", 1) + `
-  - {path: /set, service: app, request: {headers: {set: {X-Tenant-ID: "{tenant}"}}}}
-  - {path: /fixed, service: app, set_headers: {X-Tenant-ID: shop}}
+  - {path: /set, service: app, authorizer: "", request: {headers: {set: {X-Tenant-ID: "{tenant}"}}}}
+  - {path: /fixed, service: app, authorizer: "", set_headers: {X-Tenant-ID: shop}}
 `
 	check := func(path, want string) {
 		t.Helper()
