@@ -28,7 +28,7 @@ func withScope(claim string, scope any) issuer.Claims {
 
 func TestMCPAClientHasOnlyWhatItsUserHasGranted(t *testing.T) {
 	a := newAgent(t)
-	byDefault := strings.Replace(a.text, "    mcp:\n", "    require: [mcp]\n    mcp:\n", 1)
+	byDefault := strings.Replace(a.text, "    require: []\n", "    require: [mcp]\n", 1)
 	a.apply(strings.Replace(byDefault, "    mcp:\n", "    mcp:\n      require_scope: false\n", 1))
 	a.as(withScope("scope", "mcp")).post("/mcp", toolCall("delete_all"), 200)
 	a.apply(byDefault)

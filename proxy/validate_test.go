@@ -42,7 +42,8 @@ func described(t testing.TB, settings, sections string) *fixture {
 tiers: {standard: {requests: 100000}}
 limits: {default_tier: standard, anonymous: {requests: 100000}}
 routes:
-  - {path: /api/*, service: app, auth: none, strip: /api, opens: [/api/items, /api/items/*, /api/mcp, /api/private, /api/scarce]}
+  - {path: /api/*, service: app, auth: none, strip: /api,
+     opens: [/api/items, /api/items/*, /api/mcp, /api/private, /api/scarce]}
 `+sections)
 	g.deps.OpenAPI = openapi.NewLibrary("", nil)
 	g.text = strings.Replace(g.text, "app: {", "app: {openapi: {file: "+file+settings+"}, ", 1)
