@@ -75,7 +75,7 @@ func TestBodiesWithTheMediaTypesOfCalls(t *testing.T) {
 			_, _ = w.Write(body)
 		}), `
 waf: {mode: `+mode+`, limits: {body: 4KiB}, engine: {concurrency: 100, time: 1m}}
-routes: [{path: /*, service: app, auth: none}]
+routes: [{path: /*, service: app, auth: none, max_body: 1MiB}] # so the beginning of a large message is inspected
 `)
 		for i, c := range cases {
 			for _, body := range []io.Reader{strings.NewReader(c.body), struct{ io.Reader }{strings.NewReader(c.body)}} {
