@@ -56,7 +56,7 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, path string, f field) bool
 		whole := item == n && t != oneOrMoreType
 		isVariable := item.Kind == yaml.ScalarNode && isExpression(item.Value)
 		mayHaveCommas := !whole && freeText(element)
-		if isVariable {
+		if strings.Contains(item.Value, "${") {
 			d.variableLists[path] = true
 		}
 		if !isVariable || mayHaveCommas {

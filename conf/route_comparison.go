@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"fmt"
 	"slices"
 
 	"go4.org/netipx"
@@ -15,6 +16,8 @@ type comparison struct {
 
 	byHandlers pathTrees // the entries of routes, by the paths that their services get
 
+	lost map[[2]int][]string // the results of [comparison.lostRules], by [routeKeys.access]
+
 	hasVariablePaths bool // so no hint may list paths
 }
 
@@ -26,10 +29,25 @@ func newComparison(doc *Document) *comparison {
 			handlers[name] = name
 		}
 	}
-	c := &comparison{doc: doc, order: newPrecedence(doc.Routes), byHandlers: pathTrees{}}
+	c := &comparison{doc: doc, order: newPrecedence(doc.Routes), byHandlers: pathTrees{}, lost: map[[2]int][]string{}}
+	rules := map[string]*allowRule{}
+	classes := map[accessClass]int{}
 	for i := range doc.Routes {
 		keys := doc.keysOfRoute(i)
-		keys.handlers = handlers[doc.Routes[i].Service]
+		rt := &doc.Routes[i]
+		keys.handlers = handlers[rt.Service]
+		for _, name := range rt.Services() {
+			keys.allHandlers = append(keys.allHandlers, handlers[name])
+		}
+		if rules[rt.Allow] == nil {
+			rules[rt.Allow] = readRule(rt.Allow)
+		}
+		keys.rule = rules[rt.Allow]
+		class := keys.accessClass()
+		if classes[class] == 0 {
+			classes[class] = len(classes) + 1
+		}
+		keys.access = classes[class]
 		c.keys = append(c.keys, keys)
 		c.hasVariablePaths = c.hasVariablePaths || doc.pathsExpanded(i)
 	}
@@ -50,14 +68,36 @@ func newComparison(doc *Document) *comparison {
 	return c
 }
 
+// accessClass has all that [comparison.lostRules] reads of a route.
+type accessClass struct {
+	set      keySet
+	rule     *allowRule
+	mcp      *MCP
+	responds bool
+	others   string
+}
+
+func (k *routeKeys) accessClass() accessClass {
+	rt := k.route
+	others := fmt.Sprintf("%q %q %q %v", rt.Auth, rt.Require, rt.Authorizer, rt.IP)
+	return accessClass{k.set, k.rule, rt.MCP, rt.Respond != nil, others}
+}
+
+// shareHandlers reports whether two routes take some requests to the same upstreams.
+func (c *comparison) shareHandlers(a, b int) bool {
+	return slices.ContainsFunc(c.keys[a].allHandlers, func(handlers string) bool {
+		return slices.Contains(c.keys[b].allHandlers, handlers)
+	})
+}
+
 // guardsHandlersOf reports whether the rules of the route guarded concern the handlers that route i leads to. A route
 // that responds with an error concerns those of its wider route, and without such a route all.
 func (c *comparison) guardsHandlersOf(guarded, i int) bool {
 	if c.doc.Routes[guarded].Service != "" {
-		return c.keys[guarded].handlers == c.keys[i].handlers
+		return c.shareHandlers(guarded, i)
 	}
 	hidden := &c.paths[guarded]
-	return hidden.text == "" || c.keys[hidden.via].handlers == c.keys[i].handlers
+	return hidden.text == "" || c.shareHandlers(hidden.via, i)
 }
 
 // accessRule is a setting that rejects some callers.
@@ -96,20 +136,29 @@ func (c *comparison) isLost(rule *accessRule, with, other int) bool {
 	case c.keys[other].set&rule.decidedBy == 0:
 		return true
 	case rule.key == "allow":
-		return !demandsAllOf(b.Allow, a.Allow)
+		return !c.keys[other].rule.demandsAllOf(c.keys[with].rule)
 	}
 	return rule.lost(a, b).Has(Access)
 }
 
-// lostRules returns the keys of the access rules of the route guarded that the route open lacks.
-func (c *comparison) lostRules(guarded, open int) (lost []string) {
+// lostRules returns the keys of the access rules of the route guarded that the route open lacks. Nobody may change
+// the result.
+func (c *comparison) lostRules(guarded, open int) []string {
 	if c.doc.Routes[guarded].Respond != nil {
 		return []string{"respond"}
+	}
+	pair := [2]int{c.keys[guarded].access, c.keys[open].access}
+	lost, known := c.lost[pair]
+	if known {
+		return lost
 	}
 	for _, rule := range accessRules {
 		if c.isLost(&rule, guarded, open) {
 			lost = append(lost, rule.key)
 		}
+	}
+	if len(c.lost) < maxComparisons {
+		c.lost[pair] = lost
 	}
 	return lost
 }
@@ -130,12 +179,17 @@ type exposures struct {
 	known map[string]bool
 }
 
-// expose adds an exposure by the route open, unless its opens has the path. It reports whether that is now the worst.
+// expose is [comparison.note] for an exposure that may not be certain.
 func (c *comparison) expose(all *exposures, open int, e exposure) bool {
+	e.certain = c.losesCertainly(open, e)
+	return c.note(all, open, e)
+}
+
+// note adds an exposure by the route open, unless its opens has the path. It reports whether that is now the worst.
+func (c *comparison) note(all *exposures, open int, e exposure) bool {
 	if len(e.lost) == 0 || c.keys[open].opens[decodedShape(e.path)] {
 		return false
 	}
-	e.certain = c.losesCertainly(open, e)
 	if e.certain && !all.known[e.path] {
 		if all.known == nil {
 			all.known = map[string]bool{}
@@ -163,7 +217,7 @@ func (c *comparison) isCertain(key string, guarded, open int) bool {
 	}
 	switch key {
 	case "allow":
-		return treatsCustomersAlike(lax.Allow) || widerHas(func(rt *Route) bool { return rt.Allow == lax.Allow })
+		return c.keys[open].rule.treatsCustomersAlike || widerHas(func(rt *Route) bool { return rt.Allow == lax.Allow })
 	case "authorizer":
 		return lax.Authorizer == "" || widerHas(func(rt *Route) bool { return rt.Authorizer == lax.Authorizer })
 	case "ip":

@@ -97,7 +97,10 @@ type routeKeys struct {
 	needsCaller keySet // of those that are set
 	binding     keySet // of those that are set; a narrower route that leaves one out is an error
 
-	opens map[string]bool // the decoded shapes of [Route.Opens]
+	opens       map[string]bool // the decoded shapes of [Route.Opens]
+	allHandlers []string        // those of all its services, also of service_for and split
+	rule        *allowRule
+	access      int // equal for routes with the same access rules
 }
 
 func (d *Document) keysOfRoute(i int) routeKeys {

@@ -51,13 +51,24 @@ func conditionsOf(rule string) []string {
 	return operands
 }
 
-// demandsAllOf reports whether a rule has every condition of another one.
-func demandsAllOf(rule, other string) bool { return subset(conditionsOf(other), conditionsOf(rule)) }
+// allowRule is what the checks know about a rule.
+type allowRule struct {
+	conditions []string
 
-// treatsCustomersAlike reports whether a rule asks nothing of a caller but to have a tenant. It may close some paths.
-func treatsCustomersAlike(rule string) bool {
-	tellsApart := func(token string) bool { return isCallerValue(token) || token == ".headers" }
-	return !slices.ContainsFunc(conditionsOf(rule), func(condition string) bool {
-		return condition != hasTenant && slices.ContainsFunc(ruleToken.FindAllString(condition, -1), tellsApart)
-	})
+	// treatsCustomersAlike says that it asks nothing of a caller but to have a tenant. It may close some paths.
+	treatsCustomersAlike bool
+}
+
+func readRule(text string) *allowRule {
+	conditions := conditionsOf(text)
+	namesCaller := func(token string) bool { return isCallerValue(token) || token == ".headers" }
+	tellsApart := func(condition string) bool {
+		return condition != hasTenant && slices.ContainsFunc(ruleToken.FindAllString(condition, -1), namesCaller)
+	}
+	return &allowRule{conditions, !slices.ContainsFunc(conditions, tellsApart)}
+}
+
+// demandsAllOf reports whether r has every condition of another rule.
+func (r *allowRule) demandsAllOf(other *allowRule) bool {
+	return r == other || subset(other.conditions, r.conditions)
 }

@@ -33,22 +33,19 @@ func (t *taking) isNarrower() bool { return t.requests.path.Compare(t.own.path) 
 // isByHost reports whether only its host lets a route win over one with a more specific path.
 func (t *taking) isByHost() bool { return t.own.host != t.other.host && !t.isNarrower() }
 
-// takings yields the wanted ways in which route i takes requests from the routes of a part.
-func (p *precedence) takings(i int, part *precedence, wanted func(*taking) bool) iter.Seq[*taking] {
+// takings yields the ways in which route i takes requests from the wanted routes of a part.
+func (p *precedence) takings(i int, part *precedence, wanted func(route int) bool) iter.Seq[*taking] {
 	return func(yield func(*taking) bool) {
 		for _, own := range p.entries[i] {
 			var last *routeEntry // it would serve all that is left of own, so later entries get nothing
 			for _, other := range part.search(&own.requestSet, math.MaxInt) {
-				if other.route == i || !own.precedes(other) || !other.admitsSome(&own.requestSet) {
+				if other.route == i || !wanted(other.route) || !own.precedes(other) || !other.admitsSome(&own.requestSet) {
 					continue
 				}
 				if last != nil && last.precedes(other) {
 					continue
 				}
 				t := &taking{own, other, own.intersect(&other.requestSet)}
-				if !wanted(t) {
-					continue
-				}
 				first := p.servingWithout(&t.requests, i)
 				if first != nil && first.route == other.route && !yield(t) {
 					return

@@ -76,7 +76,7 @@ func (v *validator) onlySelects(c *comparison, i int) bool {
 		other := &v.doc.Routes[w]
 		isCopy := len(other.Tenants)+len(other.Tiers) == 0 && c.keys[w].shape == c.keys[i].shape &&
 			len(other.Hosts) == len(rt.Hosts) && within(other.Methods, rt.Methods)
-		return isCopy || v.namedRoutes[other.Name] || v.namedRoutes[other.Path] || v.doc.varies(i, other)
+		return isCopy || v.namedRoutes[other.Name] || v.namedRoutes[other.Path] || c.varies(i, w)
 	})
 }
 
@@ -85,17 +85,18 @@ var selectingKeys = []string{
 	"name", "path", "host", "methods", "headers", "tenants", "tiers", "auth", "token_from", "opens",
 }
 
-// varies reports whether route i writes a setting that the other route does not have, or leads to another place.
-func (d *Document) varies(i int, other *Route) bool {
-	rt := &d.Routes[i]
+// varies reports whether route i writes a setting that a wider route does not have, or leads to another place.
+func (c *comparison) varies(i, wider int) bool {
+	d := c.doc
+	rt, other := &d.Routes[i], &d.Routes[wider]
 	return slices.ContainsFunc(routeSettings, func(s routeSetting) bool {
 		at := keyPath(indexPath("routes", i), s.key)
 		isWritten := d.given[at] || d.decided[at]
 		if slices.Contains(selectingKeys, s.key) || (!isWritten && !s.role.Has(Destination)) {
 			return false
 		}
-		if s.key == "allow" && slices.Equal(conditionsOf(rt.Allow), []string{hasTenant}) {
-			return !treatsCustomersAlike(other.Allow) // all callers of rt have a tenant
+		if s.key == "allow" && slices.Equal(c.keys[i].rule.conditions, []string{hasTenant}) {
+			return !c.keys[wider].rule.treatsCustomersAlike // all callers of rt have a tenant
 		}
 		own := reflect.ValueOf(rt).Elem().Field(s.index)
 		theirs := reflect.ValueOf(other).Elem().Field(s.index)

@@ -10,7 +10,7 @@ import (
 var allNetworks = []Prefix{{netip.MustParsePrefix("0.0.0.0/0")}, {netip.MustParsePrefix("::/0")}}
 
 // addressLists makes the allow list of a route without a deny list refuse all other addresses, and reports lists that
-// do nothing. A deny list that is given counts even if it is empty, as a file of networks may be for a while.
+// do nothing. A deny list that is given counts even if it is empty.
 //
 // It runs after [validator.misreadRoutes], because a file that released versions load must not get an error there.
 func (v *validator) addressLists() {

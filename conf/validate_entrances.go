@@ -154,7 +154,7 @@ func (c *comparison) undecidedRules(guarded, side int) []string {
 			return nil
 		}
 	}
-	return slices.DeleteFunc(c.lostRules(guarded, side), func(key string) bool {
+	return slices.DeleteFunc(slices.Clone(c.lostRules(guarded, side)), func(key string) bool {
 		return isEqual && c.keys[side].written&keysNamed(decidingKey(key)) != 0
 	})
 }

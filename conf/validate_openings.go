@@ -2,6 +2,7 @@ package conf
 
 import (
 	"fmt"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -27,9 +28,8 @@ func (v *validator) needOptOuts(i int, keys keySet) string {
 	return "`" + membersText(keys.optOuts()...) + "`"
 }
 
-// needPaths notes the paths that route i must name, and returns the hint for those who mean to open them.
+// needPaths is [validator.needOpens] for a route that a narrower copy can relieve, too.
 func (v *validator) needPaths(c *comparison, i int, all *exposures) string {
-	v.doc.covered[i] = append(v.doc.covered[i], all.paths...)
 	route := indexPath("routes", i)
 	hint := "if these callers are meant to pass, add a copy of " + route + " with that path"
 	unwritten := keysNamed(all.worst.lost...) &^ c.keys[i].written
@@ -39,15 +39,23 @@ func (v *validator) needPaths(c *comparison, i int, all *exposures) string {
 	if unwritten != 0 {
 		hint += " and `" + membersText(unwritten.optOuts()...) + "`"
 	}
+	return hint + ", or " + v.needOpens(c, i, all)
+}
+
+// needOpens notes the paths that route i must name, and returns the hint for those who mean to open them.
+func (v *validator) needOpens(c *comparison, i int, all *exposures) string {
+	route := indexPath("routes", i)
 	paths := slices.Concat(v.doc.Routes[i].Opens, all.paths)
-	if !all.worst.certain {
+	if all.worst.certain {
+		v.doc.covered[i] = append(v.doc.covered[i], all.paths...)
+	} else if !slices.Contains(paths, all.worst.path) {
 		paths = append(paths, all.worst.path)
 	}
 	line := membersText(Part(Route{Opens: paths}).Content...)
 	if c.hasVariablePaths || len(line) > 2*maxOfferedBytes {
-		return hint + ", or name each such path in its opens"
+		return "name the path of each such route in the opens of " + route
 	}
-	return hint + ", or give " + route + " `" + line + "`"
+	return "give " + route + " `" + line + "`"
 }
 
 // hostRoutes reports each route that wins over a stricter one with a more specific path, because it names a host.
@@ -58,14 +66,13 @@ func (v *validator) hostRoutes(c *comparison) {
 		if routes[i].Service == "" || len(routes[i].Hosts) == 0 {
 			continue
 		}
-		losesRules := func(t *taking) bool {
-			return t.isByHost() && c.guardsHandlersOf(t.other.route, i) && c.lostRules(t.other.route, i) != nil
-		}
+		losesRules := func(guarded int) bool { return c.guardsHandlersOf(guarded, i) && c.lostRules(guarded, i) != nil }
 		var all exposures
 		var host string
 		for t := range c.order.takings(i, strict, losesRules) {
 			guarded := t.other.route
-			if c.expose(&all, i, exposure{guarded: guarded, lost: c.lostRules(guarded, i), path: routes[guarded].Path}) {
+			e := exposure{guarded: guarded, lost: c.lostRules(guarded, i), path: routes[guarded].Path}
+			if t.isByHost() && c.expose(&all, i, e) {
 				host = t.own.host
 			}
 		}
@@ -88,6 +95,46 @@ func (v *validator) reportHostRoute(c *comparison, i int, host string, all *expo
 		v.routeAt(e.guarded, at), enumerate(e.lost))
 }
 
+// forgottenHosts reports each route without a host that alone serves some of the paths which a host's route guards.
+// Under any other Host, its callers reach these handlers. A host's route for /* guards that host, and no certain paths.
+func (v *validator) forgottenHosts(c *comparison) {
+	var guards pathTree
+	for _, e := range c.order.ranked {
+		if e.host != "" && len(e.path.Segments) > 0 && c.keys[e.route].binding&entranceKeys != 0 {
+			guards.add(e.path, e)
+		}
+	}
+	for i := range v.doc.Routes {
+		if rt := &v.doc.Routes[i]; rt.Service == "" || len(rt.Hosts) > 0 {
+			continue
+		}
+		guarded, lost := c.guardOfHost(i, &guards)
+		isServed := func(wider int) bool { return c.shareHandlers(wider, i) }
+		if lost == 0 || slices.ContainsFunc(c.order.allWider(i), isServed) {
+			continue
+		}
+		at := indexPath("routes", i)
+		v.openf(true, at, "give this route the same host and rules; to do without, add "+v.needOptOuts(i, lost),
+			"has no host, so under other hosts it serves paths of %s without its %s",
+			v.routeAt(guarded, at), enumerate(lost.names()))
+	}
+}
+
+// guardOfHost returns the first of the guards with a wider path whose rules route i lacks, and their keys.
+func (c *comparison) guardOfHost(i int, guards *pathTree) (guarded int, lost keySet) {
+	for _, own := range c.order.entries[i] {
+		s := pathSearch{path: own.path, variants: math.MaxInt}
+		s.walk(guards, 0, false)
+		for _, e := range s.found {
+			lost = c.keys[i].lacks(&c.keys[e.route]) & entranceKeys
+			if lost != 0 && e.path.Compare(own.path) != 0 && e.admitsSome(&own.requestSet) && c.forwardAlike(i, e.route) {
+				return e.route, lost
+			}
+		}
+	}
+	return 0, 0
+}
+
 // liftedDenials reports each route that takes requests from a fixed 401 or 403, and does not say whom it admits.
 func (v *validator) liftedDenials(c *comparison) {
 	routes := v.doc.Routes
@@ -96,10 +143,11 @@ func (v *validator) liftedDenials(c *comparison) {
 		if routes[i].Service == "" || v.doc.writesAccessRule(i) {
 			continue
 		}
-		lifts := func(t *taking) bool {
-			return t.isNarrower() || (!t.isByHost() && c.guardsHandlersOf(t.other.route, i))
-		}
-		for t := range c.order.takings(i, denials, lifts) {
+		for t := range c.order.takings(i, denials, func(int) bool { return true }) {
+			lifts := t.isNarrower() || (!t.isByHost() && c.guardsHandlersOf(t.other.route, i))
+			if !lifts {
+				continue
+			}
 			at := indexPath("routes", i)
 			v.openf(true, at, "say whom it admits, as in `require: [admin]`; "+
 				"if every caller with a credential is meant to pass, add "+v.needOptOuts(i, requireKey),
@@ -167,7 +215,7 @@ func (c *comparison) servingWrites(i int, method string) (routes []int) {
 // forwardAlike reports whether two routes take the same public path to the same path of the same upstreams.
 func (c *comparison) forwardAlike(a, b int) bool {
 	areKnown := c.paths[a].text != "" && c.paths[b].text != ""
-	return areKnown && c.keys[a].handlers == c.keys[b].handlers && c.paths[a].mapping == c.paths[b].mapping
+	return areKnown && c.shareHandlers(a, b) && c.paths[a].mapping == c.paths[b].mapping
 }
 
 func (v *validator) reportWrites(c *comparison, guarded, open int, methods []string) {
@@ -176,32 +224,44 @@ func (v *validator) reportWrites(c *comparison, guarded, open int, methods []str
 	}
 	at := indexPath("routes", guarded) + ".methods"
 	e := exposure{guarded: guarded, lost: c.lostRules(guarded, open), path: v.doc.Routes[guarded].Path}
-	var optOut string
+	var hint string
 	if c.namesWrites(open, guarded) {
 		lacking := c.keys[open].lacks(&c.keys[guarded]) & entranceKeys
 		if lacking == 0 {
 			return
 		}
 		e.lost, e.certain = lacking.names(), true
-		optOut = "if they are meant to pass, add " + v.needOptOuts(open, lacking) + " to " + indexPath("routes", open)
+		hint = "give " + indexPath("routes", open) + " the " + enumerate(e.lost) + " that writing needs; " +
+			"if these callers are meant to pass, give it " + v.needOptOuts(open, lacking)
 	} else {
 		var all exposures
 		if !c.expose(&all, open, e) {
 			return
 		}
 		e = all.worst
-		optOut = v.needPaths(c, open, &all)
+		hint = "give these methods a route with the rules that they need, or reject them with " +
+			v.rejectingRoute(c, guarded, methods) + "; " + v.needPaths(c, open, &all)
 	}
-	v.openf(e.certain, at, "to guard them too, add `"+strings.Join(methods, ", ")+"` to methods; "+optOut,
-		"guards GET, but %s serves %s for these paths without this route's %s",
+	v.openf(e.certain, at, hint, "guards GET, but %s serves %s for these paths without this route's %s",
 		v.routeAt(open, at), enumerate(methods), enumerate(e.lost))
+}
+
+// rejectingRoute returns the line that rejects some methods on the paths of route i.
+func (v *validator) rejectingRoute(c *comparison, i int, methods []string) string {
+	rt := &v.doc.Routes[i]
+	const respond = "respond: {status: 405}"
+	if c.hasVariablePaths || v.doc.variableLists[indexPath("routes", i)+".host"] {
+		return "`" + respond + "`"
+	}
+	conditions := Part(Route{Path: rt.Path, Hosts: rt.Hosts, Methods: methods})
+	return "`{" + membersText(conditions.Content...) + ", " + respond + "}`"
 }
 
 // hasOwnRules reports whether the route open rejects some callers whom the route guarded admits. It is then not laxer,
 // as where reading needs one permission and writing another.
 func (c *comparison) hasOwnRules(open, guarded int) bool {
 	return slices.ContainsFunc(accessRules, func(rule accessRule) bool {
-		isForAll := rule.key == "allow" && treatsCustomersAlike(c.doc.Routes[open].Allow)
+		isForAll := rule.key == "allow" && c.keys[open].rule.treatsCustomersAlike
 		return !isForAll && c.isLost(&rule, open, guarded)
 	})
 }

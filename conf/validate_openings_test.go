@@ -148,11 +148,12 @@ func TestWritingMustNotBeEasierThanReading(t *testing.T) {
 	const read = "/bill/*, methods: [GET, POST], require: [bill]"
 	checkVerdicts(t, [][3]string{
 		{read + " | /*", rejected, "routes[0].methods: guards GET, but routes[1] in line 3 serves PUT, PATCH and DELETE " +
-			"for these paths without this route's require; to guard them too, add `PUT, PATCH, DELETE` to methods; " +
+			"for these paths without this route's require; give these methods a route with the rules that they need, " +
+			"or reject them with `{path: /bill/*, methods: [PUT, PATCH, DELETE], respond: {status: 405}}`; " +
 			"if these callers are meant to pass, add a copy of routes[1] with that path and `require: []`, " +
 			"or give routes[1] `opens: [/bill/*]`"},
 		{read + " | /*, service: twin", rejected},
-		{read + " | /bill/*", rejected, "add `require: []` to routes[1]"},
+		{read + " | /bill/*", rejected, "give routes[1] the require that writing needs; if these"},
 		{read + " | /*, methods: [DELETE]", rejected, "serves DELETE for"},
 		{read + " | /*, headers: {X-Beta: a}", rejected},
 		{read + `, allow: 'tenant != ""' | /*, allow: 'tenant != "" && request.path != "/a"'`, rejected},
@@ -163,6 +164,7 @@ func TestWritingMustNotBeEasierThanReading(t *testing.T) {
 		{read + " | /*, opens: [/bill/*]", loads},
 		{read + " | /* | /bill/*, require: []", loads},
 		{read + " | /* | /bill/*, respond: {status: 403}", loads},
+		{read + " | /* | /bill/*, methods: [PUT, PATCH, DELETE], respond: {status: 405}", loads},
 		{read + " | /*, service: b", loads},
 		{read + " | /*, require: [write]", loads},
 		{"/bill/*, methods: [POST, PUT, PATCH, DELETE], require: [bill] | /*", loads},
@@ -186,6 +188,8 @@ func TestAHostsRouteMustNotCoverAStricterOne(t *testing.T) {
 		{admin + open, rejected, "routes[1]: the host decides before the path, so this route serves requests of " +
 			"routes[0] in line 2 without its require; to keep its rules, add a copy of routes[0] with `host: h.test`"},
 		{admin + open + ", service: twin", rejected},
+		{admin + open + ", service: b, split: [{service: a, weight: 1%}]", rejected},
+		{admin + open + ", service: b, service_for: {tenants: {acme: twin}}", rejected},
 		{admin + open + ", require: [use]", rejected},
 		{admin + "/*, host: '*.test'", rejected},
 		{admin + "/*, host: [h.test, i.test]" + again + "[admin]", rejected, "`host: i.test`"},
@@ -214,6 +218,60 @@ func TestAHostsRouteMustNotCoverAStricterOne(t *testing.T) {
 		{"/*, service: b | /api/in, respond: {status: 404} | " + open, loads},
 		{"/api/a, host: '*.example', require: [admin] | " + open, loads},
 	})
+}
+
+func TestARouteMustNotForgetTheHostOfItsGuard(t *testing.T) {
+	const api = "/*, host: h.test | /admin/*, host: h.test, require: [admin] | "
+	checkVerdicts(t, [][3]string{
+		{api + "/admin/report, timeout: 5m", rejected, "routes[2]: has no host, so under other hosts it serves paths of"},
+		{api + "/admin/report, require: []", loads},
+		{api + "/admin/report, service: b", loads},
+		{api + "/items", loads},
+		{"/*, host: h.test, require: [admin] | /api/*", loads},
+		{"/api/*, host: h.test, ip: {allow: [10.0.0.1]} | /api/* | /api/a", loads},
+	})
+}
+
+func TestARoutesOwnRuleMustKeepAdminPathsClosed(t *testing.T) {
+	const (
+		rest    = `/*, allow: 'tenant != "" && !` + IsAdminPath + "' | "
+		premium = `, allow: 'tier == "premium"'`
+	)
+	checkVerdicts(t, [][3]string{
+		{rest + "/api/*" + premium, rejected, "routes[1].allow: replaces the rule of routes[0] in line 2, which also closes"},
+		{rest + "/*, host: h.test" + premium, rejected, "give routes[1] `opens: [/*]`"},
+		{rest + "/api/*, require: [a]" + premium, warns},
+		{rest + `/api/*, allow: '(tier == "premium") && !` + IsAdminPath + "'", loads},
+		{rest + "/api/*, opens: [/*]" + premium, loads},
+		{rest + "/api/*, service: b" + premium, loads},
+		{rest + `/api/*, allow: ""`, loads},
+		{rest + "/api/Admin/*" + premium, loads},
+		{rest + "/api/export" + premium, loads},
+	})
+}
+
+func TestADenyListMustNotReplaceAnAllowlistInSilence(t *testing.T) {
+	const office = "/*, ip: {allow: [10.0.0.0/8]} | /a, ip: "
+	checkVerdicts(t, [][3]string{
+		{office + "{deny: [192.0.2.1]}", rejected, "routes[1].ip: has only deny"},
+		{office + `{deny: "${UNSET:-192.0.2.1}"}`, warns},
+		{office + "{allow: [], deny: [192.0.2.1]}", loads},
+		{office + `{deny: [0.0.0.0/0, "::/0"]}`, loads},
+	})
+}
+
+func TestNoHintShowsAPartOfAVariable(t *testing.T) {
+	const admin = "/admin/*, require: [a] | "
+	for _, routes := range []string{
+		admin + `/*, host: h.test, opens: ["/${SECRET}"]`,
+		admin + `/*, host: "${SECRET}.test"`,
+		`/* | /a, tenants: ["org_${SECRET}"]`,
+		`/* | /a, host: "${SECRET}.test", methods: [GET], require: [a]`,
+	} {
+		if verdict, p := judgeRoutes(routes); verdict != rejected || strings.Contains(p.Error(), canary) {
+			t.Errorf("%s %s: %v", routes, verdict, p)
+		}
+	}
 }
 
 func TestTwoPathsToAHandlerMustHaveItsRules(t *testing.T) {

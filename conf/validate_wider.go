@@ -14,7 +14,9 @@ func (v *validator) lostProtection() {
 	v.unusedIssuers()
 	v.hostRoutes(c)
 	v.narrowerRoutes(c)
+	v.replacedRules(c)
 	v.liftedDenials(c)
+	v.forgottenHosts(c)
 	v.sideEntrances(c)
 	v.unguardedWrites(c)
 	v.fallThrough(c)
@@ -147,16 +149,15 @@ func (c *comparison) addBindingLoss(lost *losses, i int, with bindingRoutes) {
 	if own.written&with.key != 0 {
 		return
 	}
-	drops := func(t *taking) bool {
-		wider := &c.keys[t.other.route]
+	lacksKey := func(wider int) bool { return own.lacks(&c.keys[wider])&with.key != 0 }
+	for t := range c.order.takings(i, with.routes, lacksKey) {
 		if t.isByHost() && with.key&(entranceKeys|mcpKey) != 0 { // see [validator.hostRoutes]
-			return false
+			continue
 		}
-		return (t.isNarrower() || own.handlers == wider.handlers) && own.lacks(wider)&with.key != 0
-	}
-	for t := range c.order.takings(i, with.routes, drops) {
-		lost.add(t.other.route, with.key)
-		return
+		if t.isNarrower() || c.shareHandlers(i, t.other.route) {
+			lost.add(t.other.route, with.key)
+			return
+		}
 	}
 }
 

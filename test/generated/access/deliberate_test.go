@@ -60,7 +60,7 @@ func deliberate(entry object, route model.Route) object {
 // openings are parts of the errors about routes that open a way around a rule.
 var openings = []string{
 	"takes requests from", "the host decides before the path", "reaches the same path", "guards GET, but",
-	"this only chooses the route",
+	"this only chooses the route", "has no host, so", "replaces the allowlist",
 }
 
 // onlyOpenings reports whether each error is an opening.
