@@ -32,10 +32,10 @@ services: {app: {upstreams: ["{{.Upstream}}"]}}
 routes:
   - {path: /*, service: app}
   - {path: /public/*, service: app, auth: none}
-  - {path: /maybe/*, strip: /maybe, service: app, auth: optional}
+  - {path: /maybe/*, strip: /maybe, service: app, auth: optional, require: [], opens: [/maybe/admin/*]}
   - {path: /admin/*, service: app, require: [admin]}
   - {host: "*", path: /anywhere/*, service: app} # any host in its other spelling
-  - {name: staff, host: staff.example, path: /*, service: app}
+  - {name: staff, host: staff.example, path: /*, service: app, opens: [/admin/*]}
 logs: {access: {file: "{{.Dir}}/access.log"}, payload: {sample: 100%, until: "{{.Until}}"}}
 `
 

@@ -54,6 +54,7 @@ routes:
   - {name: down, path: /down, service: hidden-down}
   - {name: hidden-route, path: /special, service: hidden-app, tenants: [hidden-corp], limit: {requests: 9}}
   - {name: site, host: www.platform.test, path: /*, service: hidden-app}
+  - {name: site-ruled, host: www.platform.test, path: /ruled, service: hidden-app}
 self_service:
   path: /account
   keys: {max: 8}
