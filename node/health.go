@@ -40,7 +40,8 @@ func (a *app) watchTrouble(ctx context.Context) error {
 		a.health.Degrade("kubernetes", a.served.trouble())
 		a.health.Degrade("memory", a.fullMemory(memory.get(time.Now())))
 		a.health.Degrade("overload", overload.update(a.gateway.Memory().Stats(), time.Now()))
-		a.health.Degrade("proxies", a.gateway.ProxyTrouble(time.Now()))
+		a.health.Degrade("proxies", telemetry.Troubles(
+			a.gateway.ProxyTrouble(time.Now()), domainHostTrouble(&a.certs.ACME.Domains, a.reloader.InForce())))
 		a.health.Degrade(handshakesComponent, a.listeners.HandshakeTrouble(time.Now()))
 		a.health.Degrade("sessions", telemetry.Troubles(a.logins.Store.Trouble(), a.logins.Store.Full()))
 		a.health.Degrade("authorizers", a.gateway.AuthorizerTrouble(time.Now()))

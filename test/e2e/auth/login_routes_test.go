@@ -32,7 +32,7 @@ services: {app: {upstreams: ["{{.Upstream}}"]}}
 routes:
   - {path: /*, service: app}
   - {path: /public/*, service: app, auth: none}
-  - {path: /maybe/*, strip: /maybe, service: app, auth: optional, require: [], opens: [/maybe/admin/*]}
+  - {path: /maybe/*, strip: /maybe, service: app, auth: optional, require: [], opens: [/maybe/admin/*, /maybe/anywhere/*]}
   - {path: /admin/*, service: app, require: [admin]}
   - {host: "*", path: /anywhere/*, service: app} # any host in its other spelling
   - {name: staff, host: staff.example, path: /*, service: app, opens: [/admin/*]}

@@ -40,7 +40,7 @@ tiers: {big: {requests: 1000000}}
 services: {items: {upstreams: ["{{.Upstream}}"]}}
 routes:
   - {name: api, path: /api/*, service: items, strip: /api}
-  - {name: open, path: /open/*, service: items, strip: /open, auth: none}
+  - {name: open, path: /open/*, service: items, strip: /open, auth: none, require: []}
 waf:
   geo: {database: "{{.Geo}}"}
   mode: detect
