@@ -35,6 +35,7 @@ routes:
 		{"application/json", "unknown", padding + document, true},
 		{"", "", padding + document, true},
 		{"", "", `{"a":"` + words + `"}`, true},
+		{"", "", "pad=" + strings.Repeat("a", 16<<10) + "&q=x'+OR+1=1--", true},
 		{"application/xml", "", "<a>" + padding + "</a>", true},
 		{"application/x-www-form-urlencoded", "", "a=" + strings.Repeat("b+", 8000), true},
 		{"text/plain", "", words, true},
@@ -44,7 +45,10 @@ routes:
 		{"multipart/form-data; boundary=b", "", part(`; filename="a.txt"`), false},
 		{"multipart/related; boundary=b", "", "--b\r\nContent-Type: text/csv\r\n\r\n" + words + "\r\n--b--\r\n", false},
 		{"application/octet-stream", "", `{"a":"` + words + `"}`, false},
+		{"multipart/related; boundary=b", "", "--b\nContent-Type: text/csv\n\n" + words + "\n--b--\n", false},
 		{"", "", words, false},
+		{"", "", strings.Repeat("level=info status=200\n", 1000), false},
+		{"", "", "a=" + strings.Repeat("\x00\x01\xff", 6000), false},
 	} {
 		want := map[string]int{"/plain": 200, "/large": 200, "/pass": 200, "/detect": 200}
 		if c.isText {

@@ -215,6 +215,12 @@ func mayBeForm(contentType, body string) bool {
 	return found && !strings.ContainsAny(name, " \r\n\t<{\x00")
 }
 
+// IsUntypedForm reports whether a body without a type begins like a form. Files of settings and logs have names and
+// values too, but in lines.
+func IsUntypedForm(begin []byte) bool {
+	return mayBeForm("", text(begin)) && !strings.Contains(text(begin), "\n")
+}
+
 func isTextType(media string) bool {
 	major, minor, _ := strings.Cut(media, "/")
 	return major == "text" || textTypes.has(minor)

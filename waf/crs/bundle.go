@@ -5,6 +5,7 @@ import (
 	"mime"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"sluice/internal/sniff"
 )
@@ -65,11 +66,15 @@ func bundleBoundary(contentType string) (border string, sure bool) {
 	}
 	if len(value) >= 2 && value[0] == '"' && value[len(value)-1] == '"' {
 		value = value[1 : len(value)-1]
-	} else if strings.ContainsAny(value, " \t(") { // services differ in where it ends
+	} else if strings.ContainsAny(value, " \t") { // services differ in where it ends
 		return "", false
 	}
-	return "--" + value, mentions == 1 && isPlainBoundary(value) && !strings.Contains(value, ",")
+	isPlain := len(value) <= longestBoundary && isPlainBoundary(value) && !strings.Contains(value, ",")
+	return "--" + value, mentions == 1 && isPlain
 }
+
+// longestBoundary is above the 70 characters of RFC 2046, which some senders exceed. It fits in [completion].
+const longestBoundary = 100
 
 // withoutPreamble returns a bundle from its first delimiter on, or "" if it has none.
 func withoutPreamble(body, border string) string {
@@ -100,20 +105,39 @@ func bundleAsForm(body, contentType string, most int) (form []byte) {
 			return nil // Rack takes all that for one head
 		}
 	}
+	afterFile := false
 	for parts := 0; parts <= most && !strings.HasPrefix(body, "--"); parts++ {
 		end, more := nextDelimiter(body, border)
-		if !more || !strings.HasPrefix(body, lineEnd) {
+		if !more || !strings.HasSuffix(body[:end], lineEnd) {
 			return nil
 		}
-		head, content, found := strings.Cut(body[:end], lineEnd+lineEnd)
-		if !found || !strings.HasSuffix(body[:end], lineEnd) {
-			return nil
-		}
-		form = append(form, border...)
-		form = appendAsFormPart(form, strings.ReplaceAll(head, lineEnd, "\r\n"), strings.TrimSuffix(content, lineEnd))
+		section := body[:end]
 		body = body[end+len(border):]
+		// A nested boundary may begin with this one. Some services find a part there, and for others the last one
+		// goes on, which hides nothing if that is a file.
+		suffix, rest, _ := strings.Cut(section, lineEnd)
+		if suffix != "" && (!afterFile || strings.ContainsAny(suffix, ":\r\n")) {
+			return nil
+		}
+		if strings.HasSuffix(suffix, "--") && strings.TrimSpace(rest) == "" {
+			continue
+		}
+		head, content, found := strings.Cut(section[len(suffix):], lineEnd+lineEnd)
+		if !found {
+			return nil
+		}
+		content = strings.TrimSuffix(content, lineEnd)
+		head = asFormHead(strings.ReplaceAll(head, lineEnd, "\r\n"), content) + "\r\n\r\n"
+		afterFile = isFilePart(head)
+		if afterFile && !sniff.MayBeJSON(bytesOf(content)) { // no rule reads any other file
+			content = ""
+		}
+		form = append(form, border+head...)
+		form = append(form, content...)
+		form = append(form, "\r\n"...)
 	}
 	if rest, ended := strings.CutPrefix(body, "--"); ended {
+		rest = strings.TrimLeft(rest, " \t")
 		_, more := nextDelimiter(rest, border)
 		lineGoesOn := rest != "" && rest[0] != '\r' && rest[0] != '\n'
 		if more || lineGoesOn {
@@ -123,27 +147,16 @@ func bundleAsForm(body, contentType string, most int) (form []byte) {
 	return append(form, border+"--\r\n"...)
 }
 
-// appendAsFormPart appends a part of a bundle, from the end of its delimiter to the next one. head begins with the end
-// of the delimiter's line. A file keeps its content only if that may be JSON, because no rule reads any other.
-func appendAsFormPart(form []byte, head, content string) []byte {
-	head = asFormHead(head) + "\r\n\r\n"
-	if isFilePart(head) && !sniff.MayBeJSON(bytesOf(content)) {
-		content = ""
-	}
-	form = append(form, head...)
-	form = append(form, content...)
-	return append(form, "\r\n"...)
-}
-
 const (
 	formDisposition = "\r\nContent-Disposition: form-data;"
 	someName        = " name=part;" // for a part that has none
 )
 
 // asFormHead returns the head that a part of a bundle has in a form. Each of its lines follows a line end. A part that
-// no service can ask for by name becomes a file. A head that services may read in different ways stays as it is.
-func asFormHead(head string) string {
-	if !namesField(head) {
+// no service can ask for by name becomes a file, and so does an attachment. A head that services may read in different
+// ways stays as it is.
+func asFormHead(head, content string) string {
+	if !namesField(head) || isAttachment(head, content) {
 		return formDisposition + someName + " filename=attachment"
 	}
 	var others strings.Builder
@@ -170,6 +183,31 @@ func asFormHead(head string) string {
 		}
 	}
 	return head
+}
+
+// isAttachment reports whether a part with a name and no file name counts as a file. Rack takes it for a field whatever
+// its type, so the type alone must not decide. Either its name is a label, which forms hardly use, or its content is
+// not UTF-8, which Rails rejects unless it is text/plain with another charset.
+func isAttachment(head, content string) bool {
+	head = strings.ToLower(head)
+	has := func(word string) bool { return strings.Contains(head, word) }
+	if has("form-data") || has("filename") || has("text/plain") {
+		return false
+	}
+	return isBinary(content) || (has("content-type:") && !namesField(partLabel().ReplaceAllString(head, " ")))
+}
+
+// partLabel matches the names that senders give to attachments and to the items of a batch: a.jpg, item1, rootpart.
+var partLabel = expression(`(?:\r\ncontent-id:|;\s*name=)[ \t]*"?(?:[\w.-]*[\d.]|(?:root|soap|envelope|[\w-]*part)\b)`)
+
+// isBinary reports whether a content is not UTF-8. Its end may lie within a character.
+func isBinary(content string) bool {
+	for cut := range min(utf8.UTFMax, len(content)+1) {
+		if utf8.ValidString(content[:len(content)-cut]) {
+			return false
+		}
+	}
+	return true
 }
 
 // namesField reports whether a service may find the name of a field or a file in the head of a part. Without a name in
@@ -199,9 +237,25 @@ func beginsWithFieldName(value string) bool {
 	return rest == "" || strings.IndexByte("[]\r\n \t", rest[0]) >= 0
 }
 
-// isBundledFile is [isFilePart] for a bundle whose lines end as those of a form.
-func isBundledFile(head string) bool {
-	lines := strings.TrimSuffix(head, "\r\n\r\n")
-	isOneHead := strings.HasPrefix(head, "\r\n") && strings.Count(lines, "\n") == strings.Count(lines, "\r\n")
-	return isOneHead && isFilePart(asFormHead(lines)+"\r\n\r\n")
+// isBundledFile is [isFilePart] for a bundle. content may be only the beginning.
+func isBundledFile(head, content, lineEnd string) bool {
+	lines := strings.ReplaceAll(strings.TrimSuffix(head, lineEnd+lineEnd), lineEnd, "\r\n")
+	isOneHead := strings.HasPrefix(head, lineEnd) && strings.Count(lines, "\n") == strings.Count(lines, "\r\n")
+	return isOneHead && isFilePart(asFormHead(lines, content)+"\r\n\r\n")
+}
+
+// mentionsPartHeader reports whether a text has the name of a header that [namesField] looks for. It is fast on files.
+func mentionsPartHeader(s string) bool {
+	for {
+		before, after, found := strings.Cut(s, "-")
+		if !found {
+			return false
+		}
+		follows := func(word string) bool { return strings.EqualFold(after[:min(len(after), len(word))], word) }
+		isContent := strings.EqualFold(before[max(0, len(before)-len("content")):], "content")
+		if isContent && (follows("disposition") || follows("id:") || follows("type:")) {
+			return true
+		}
+		s = after
+	}
 }

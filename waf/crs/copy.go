@@ -114,11 +114,12 @@ func (c *Copy) Text(ended bool) []byte {
 		return c.kept
 	}
 	last := c.kept[c.part:]
+	lineEnd := c.lineEndOf(last)
 	switch {
 	case bytes.HasPrefix(last[len(c.border):], []byte("--")): // the end of the form
 		return c.kept
-	case bytes.Contains(last, []byte("\r\n\r\n")):
-		return slices.Concat(c.kept, []byte("\r\n"+c.border+"--\r\n"))
+	case bytes.Contains(last, []byte(lineEnd+lineEnd)):
+		return slices.Concat(c.kept, []byte(lineEnd+c.border+"--\r\n"))
 	}
 	return slices.Concat(c.kept[:c.part], []byte(c.border+"--\r\n"))
 }
@@ -158,34 +159,65 @@ func (c *Copy) dropFiles() {
 // in such a file.
 const smallFile = 16 << 10
 
+// lineEndOf returns how the lines of a part end, which begins with its border.
+func (c *Copy) lineEndOf(part []byte) string {
+	if c.bundle && bytes.HasPrefix(part[len(c.border):], []byte("\n")) {
+		return "\n"
+	}
+	return "\r\n"
+}
+
+// These marks replace the content of a bundle's file, so that the copy is judged like the whole body.
+const (
+	binaryMark = "\xff\xff\xff\xff" // for [isBinary]
+	headMark   = "\r\n\r\n"         // where the head ends for Rack, if lines end in a bare line feed
+)
+
 // appendPart appends a part, from its border to the next one. Of a file whose end is not known, the last bytes stay,
-// because they may be the beginning of a border.
+// because they may be the beginning of a border, or of a header for Rack.
 func (c *Copy) appendPart(out, part []byte, whole bool) []byte {
-	begin := bytes.Index(part, []byte("\r\n\r\n")) + len("\r\n\r\n")
-	stays := len("\r\n")
+	lineEnd := c.lineEndOf(part)
+	isBare := lineEnd == "\n"
+	_, content, _ := strings.Cut(text(part[len(c.border):]), lineEnd+lineEnd)
+	stays := len(lineEnd)
 	if !whole {
 		stays = len(c.border) + 1
 	}
-	content := part[max(begin, len("\r\n\r\n")):]
-	headIncomplete := begin < len("\r\n\r\n")
-	if headIncomplete || len(content) <= stays {
+	if !whole && isBare {
+		stays = max(stays, len("\nContent-Disposition"))
+	}
+	marks := ""
+	if c.bundle {
+		marks = binaryMark
+	}
+	if isBare && strings.Contains(content, headMark) {
+		marks = binaryMark + headMark
+	}
+	if len(content) <= stays+len(marks) || (isBare && mentionsPartHeader(content)) {
 		return append(out, part...)
 	}
-	smallJSON := len(content) <= smallFile && sniff.MayBeJSON(content)
-	isFile := isFilePart
-	if c.bundle {
-		isFile = isBundledFile
-	}
-	if !c.OnlyHeads && (smallJSON || !isFile(text(part[len(c.border):begin]))) {
+	begin := len(part) - len(content)
+	head := text(part[len(c.border):begin])
+	smallJSON := len(content) <= smallFile && sniff.MayBeJSON(bytesOf(content))
+	if !c.OnlyHeads && (smallJSON || !c.isFile(head, content[:len(content)-stays], lineEnd)) {
 		return append(out, part...)
 	}
 	out = append(out, part[:begin]...)
+	out = append(out, marks...)
 	at := len(out)
-	out = append(out, content[len(content)-stays:]...)
+	out = append(out, part[len(part)-stays:]...)
 	if !whole {
 		out[at] = '.' // a border must not seem to begin a line here
 	}
 	return out
+}
+
+// isFile reports whether a part with this head and this beginning is a file.
+func (c *Copy) isFile(head, content, lineEnd string) bool {
+	if c.bundle {
+		return isBundledFile(head, content, lineEnd)
+	}
+	return isFilePart(head)
 }
 
 // isFilePart reports whether all services take a part with this head for a file.

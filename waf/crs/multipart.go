@@ -100,11 +100,11 @@ func boundary(contentType string) (string, bool) {
 			b = value
 		}
 	})
-	return "--" + b, sure && isPlainBoundary(b)
+	return "--" + b, sure && len(b) <= 70 && isPlainBoundary(b)
 }
 
 func isPlainBoundary(b string) bool {
-	return b != "" && len(b) <= 70 && !strings.ContainsAny(b, "\\\"\r\n;*") && b == strings.TrimSpace(b)
+	return b != "" && !strings.ContainsAny(b, "\\\"\r\n;*") && b == strings.TrimSpace(b)
 }
 
 // parameters calls f with the parameters of a header field. It returns false when services may read others, because

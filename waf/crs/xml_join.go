@@ -1,9 +1,6 @@
 package crs
 
-import (
-	"slices"
-	"strings"
-)
+import "strings"
 
 // Child elements divide the text of an element, and the engine sees each piece by itself. A service may join the
 // pieces: all of them, as textContent and itertext do, or only the element's own, as Go and SimpleXML do.
@@ -22,7 +19,7 @@ type openElement struct {
 	mixed bool  // one of those is more than white space
 }
 
-// joiner finds the texts that a service may join. Each piece is in at most three, however deeply it is nested.
+// joiner finds the texts that a service may join. Each piece is in at most two, however deeply it is nested.
 type joiner struct {
 	pieces []piece
 	open   []openElement
@@ -68,23 +65,15 @@ func (j *joiner) end() {
 	}
 }
 
-// texts returns the joined texts. isSecret reports whether a piece is a password.
-func (j *joiner) texts(isSecret func(piece) bool) []piece {
+// texts returns the joined texts. An element without a text of its own has none: it cannot be told from a record, whose
+// unrelated fields may look like an attack together.
+func (j *joiner) texts() []piece {
 	for len(j.open) > 0 { // the document is incomplete
 		j.end()
 	}
 	out := j.ownTexts
 	for _, s := range j.outermost {
 		out = append(out, piece{text: join(j.pieces[s[0]:s[1]])})
-	}
-	// An element without a text of its own cannot be told from a record. Its joined text is part of the document's.
-	public := slices.DeleteFunc(slices.Clone(j.pieces), isSecret)
-	listed := 1
-	if len(j.outermost) == 1 {
-		listed = countTexts(j.pieces[j.outermost[0][0]:j.outermost[0][1]])
-	}
-	if countTexts(public) > 1 && countTexts(j.pieces) > listed {
-		out = append(out, piece{text: join(public)})
 	}
 	return out
 }
@@ -97,24 +86,13 @@ func join(pieces []piece) string {
 	return b.String()
 }
 
-// countTexts returns how many pieces are more than white space.
-func countTexts(pieces []piece) (n int) {
-	for _, p := range pieces {
-		if strings.TrimSpace(p.text) != "" {
-			n++
-		}
-	}
-	return n
-}
-
 // joinXML adds the texts that a service may join to those of an XML body, so that the same rules and exclusions apply.
 func (in *inspection) joinXML() {
 	p := &in.parsed
 	if p.xml.broken {
 		return
 	}
-	isSecret := func(t piece) bool { return in.setting.meaningOf(strings.ToLower(t.element), t.text) == meansSecret }
-	for _, t := range p.xml.divided.texts(isSecret) {
+	for _, t := range p.xml.divided.texts() {
 		p.xml.texts = append(p.xml.texts, strings.TrimSpace(t.text))
 		p.xml.elements = append(p.xml.elements, t.element)
 		p.ownParsing = true

@@ -21,7 +21,7 @@ func TestChildElementsHideNoAttackInXML(t *testing.T) {
 			strings.Join(pieces, "<b/>"),
 			strings.Join(pieces, "<b>and then</b>"),
 			strings.Join(pieces, "<b>") + strings.Repeat("</b>", len(pieces)-1),
-			"<b><i>" + strings.Join(pieces, "</i></b><b><i>") + "</i></b>",
+			pieces[0] + "<b><i>" + strings.Join(pieces[1:], "</i></b><b><i>") + "</i></b>",
 		} {
 			r := post("/items", typeXML, "<item>\n<q>"+divided+"</q>\n<n>7</n></item>")
 			judge(t, r, refused)
@@ -34,18 +34,26 @@ func TestChildElementsHideNoAttackInXML(t *testing.T) {
 	}
 }
 
-func TestAPasswordIsNotJoinedWithOtherTexts(t *testing.T) {
-	judge(t, postXML("<login><user>ann</user><password>§</password><otp>12</otp></login>", injection), false)
+func TestTheFieldsOfARecordAreNotJoined(t *testing.T) {
+	for _, record := range []string{
+		"<webhook>\n<name>orders</name>\n<header>Content-Type: application/json</header>\n</webhook>",
+		"<job>\n<url>https://a.example/job/1</url>\n<line>Location: Berlin</line>\n</job>",
+		"<format><delimiter>|</delimiter><key>id</key></format>",
+		"<login><user>ann</user><password>" + injection + "</password><otp>12</otp></login>",
+	} {
+		judge(t, post("/items", typeXML, record), false)
+		judge(t, post("/items", typeXML, "<feed><p>A <b>new</b> entry</p>\n"+record+"</feed>"), false)
+	}
 }
 
 func TestJoinedTextsGrowNoFasterThanTheDocument(t *testing.T) {
 	const levels = 2000
 	doc := readXML(strings.Repeat("<a>x", levels)+strings.Repeat("y</a>", levels), true)
 	size := 0
-	for _, p := range doc.divided.texts(func(piece) bool { return false }) {
+	for _, p := range doc.divided.texts() {
 		size += len(p.text)
 	}
-	if size < 2*levels || size > 3*2*levels {
+	if size < 2*levels || size > 2*2*levels {
 		t.Errorf("%d bytes of text are joined to %d", 2*levels, size)
 	}
 }
