@@ -24,7 +24,7 @@ func (c *changeCase) isCall() bool { return c.line[0] <= 'Z' }
 var changesNoPolicy = regexp.MustCompile(`^GET |session|keys:(install|use|remove)$|losses:lift$|generations/|:test$|/check$|` +
 	`usage[: ](send|waiting)$|lost-change|lost-policies|/preview$|keys:search$|` +
 	`(^| )(list|get|usage|status|test|check|match|account|hits)$|^cluster |` +
-	`^(serve|init|config (import|export|audit)|ui|top|explain|version|manual|auth)( |$)`)
+	`^(serve|init|check-unit|config (import|export|audit)|ui|top|explain|version|manual|auth)( |$)`)
 
 // flagsWithoutSetting say how a change is made, or how its input is read.
 var flagsWithoutSetting = []string{
