@@ -57,6 +57,9 @@ type allowRule struct {
 
 	// treatsCustomersAlike says that it asks nothing of a caller but to have a tenant. It may close some paths.
 	treatsCustomersAlike bool
+
+	// closesAdminPaths says that one of its conditions negates [IsAdminPath], perhaps with exceptions.
+	closesAdminPaths bool
 }
 
 func readRule(text string) *allowRule {
@@ -65,7 +68,14 @@ func readRule(text string) *allowRule {
 	tellsApart := func(condition string) bool {
 		return condition != hasTenant && slices.ContainsFunc(ruleToken.FindAllString(condition, -1), namesCaller)
 	}
-	return &allowRule{conditions, !slices.ContainsFunc(conditions, tellsApart)}
+	closesAdmin := func(condition string) bool {
+		return strings.HasPrefix(strings.TrimLeft(condition, "("), "!"+IsAdminPath)
+	}
+	return &allowRule{
+		conditions:           conditions,
+		treatsCustomersAlike: !slices.ContainsFunc(conditions, tellsApart),
+		closesAdminPaths:     slices.ContainsFunc(conditions, closesAdmin),
+	}
 }
 
 // demandsAllOf reports whether r has every condition of another rule.

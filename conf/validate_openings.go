@@ -109,7 +109,9 @@ func (v *validator) forgottenHosts(c *comparison) {
 			continue
 		}
 		guarded, lost := c.guardOfHost(i, &guards)
-		isServed := func(wider int) bool { return c.shareHandlers(wider, i) }
+		isServed := func(wider int) bool {
+			return c.shareHandlers(wider, i) && within(v.doc.Routes[i].Methods, v.doc.Routes[wider].Methods)
+		}
 		if lost == 0 || slices.ContainsFunc(c.order.allWider(i), isServed) {
 			continue
 		}

@@ -224,6 +224,7 @@ func TestARouteMustNotForgetTheHostOfItsGuard(t *testing.T) {
 	const api = "/*, host: h.test | /admin/*, host: h.test, require: [admin] | "
 	checkVerdicts(t, [][3]string{
 		{api + "/admin/report, timeout: 5m", rejected, "routes[2]: has no host, so under other hosts it serves paths of"},
+		{api + "/admin/report | /*, methods: [OPTIONS], auth: none", rejected},
 		{api + "/admin/report, require: []", loads},
 		{api + "/admin/report, service: b", loads},
 		{api + "/items", loads},
@@ -240,6 +241,8 @@ func TestARoutesOwnRuleMustKeepAdminPathsClosed(t *testing.T) {
 	checkVerdicts(t, [][3]string{
 		{rest + "/api/*" + premium, rejected, "routes[1].allow: replaces the rule of routes[0] in line 2, which also closes"},
 		{rest + "/*, host: h.test" + premium, rejected, "give routes[1] `opens: [/*]`"},
+		{rest + `/api/*, allow: 'tier == "a" || tier == "b" && !` + IsAdminPath + "'", rejected},
+		{`/*, allow: 'tenant != "" && (!` + IsAdminPath + ` || request.path == "/a")' | /api/*` + premium, rejected},
 		{rest + "/api/*, require: [a]" + premium, warns},
 		{rest + `/api/*, allow: '(tier == "premium") && !` + IsAdminPath + "'", loads},
 		{rest + "/api/*, opens: [/*]" + premium, loads},
@@ -255,6 +258,7 @@ func TestADenyListMustNotReplaceAnAllowlistInSilence(t *testing.T) {
 	checkVerdicts(t, [][3]string{
 		{office + "{deny: [192.0.2.1]}", rejected, "routes[1].ip: has only deny"},
 		{office + `{deny: "${UNSET:-192.0.2.1}"}`, warns},
+		{"/*, ip: {allow: [10.0.0.0/8], deny: [0.0.0.0/0]} | /a, ip: {deny: [192.0.2.1]}", rejected},
 		{office + "{allow: [], deny: [192.0.2.1]}", loads},
 		{office + `{deny: [0.0.0.0/0, "::/0"]}`, loads},
 	})

@@ -10,14 +10,14 @@ import (
 // replacedRules reports each route whose own allow or ip drops a part of the wider one that it is not about.
 func (v *validator) replacedRules(c *comparison) {
 	routes := v.doc.Routes
-	closingAdmin := c.order.among(func(i int) bool { return strings.Contains(routes[i].Allow, IsAdminPath) })
-	allowlists := c.order.among(func(i int) bool { return len(routes[i].IP.Allow) > 0 && routes[i].IP.deniesAll() })
+	closingAdmin := c.order.among(func(i int) bool { return c.keys[i].rule.closesAdminPaths })
+	allowlists := c.order.among(func(i int) bool { return routes[i].IP.isAllowlist() })
 	for i := range routes {
 		rt := &routes[i]
 		if rt.Service == "" {
 			continue
 		}
-		if rt.Allow != "" && rt.hasUnnamedAdminPaths() && !strings.Contains(rt.Allow, IsAdminPath) {
+		if rt.Allow != "" && rt.hasUnnamedAdminPaths() && !c.keys[i].rule.closesAdminPaths {
 			v.reportAdminPaths(c, i, c.replaced(i, closingAdmin, "allow"))
 		}
 		hasOnlyDeny := len(rt.IP.Deny) > 0 && !v.given(indexPath("routes", i)+".ip.allow")
@@ -25,6 +25,11 @@ func (v *validator) replacedRules(c *comparison) {
 			v.reportAllowlist(c, i, c.replaced(i, allowlists, "ip"))
 		}
 	}
+}
+
+// isAllowlist reports whether the lists reject a whole address family, but for some networks.
+func (l *IPLists) isAllowlist() bool {
+	return len(l.Allow) > 0 && slices.ContainsFunc(l.Deny, func(p Prefix) bool { return p.Bits() == 0 })
 }
 
 // hasUnnamedAdminPaths reports whether the route ends with *, and has no segment admin of its own.
@@ -53,7 +58,8 @@ func (v *validator) reportAdminPaths(c *comparison, i int, all *exposures) {
 	at := indexPath("routes", i)
 	all.worst.certain = len(rt.Require) == 0 // a permission may be one that only the staff has
 	v.openf(all.worst.certain, at+".allow",
-		"to keep them closed, write `allow: '(RULE) && !"+IsAdminPath+"'` with this rule as RULE; "+
+		"to keep them closed, write `allow: 'tenant != \"\" && (RULE) && !"+IsAdminPath+"'` "+
+			"with this rule as RULE; "+
 			"if these callers are meant to reach them, "+v.needOpens(c, i, all),
 		"replaces the rule of %s, which also closes the paths with the segment admin", v.routeAt(all.worst.guarded, at))
 }

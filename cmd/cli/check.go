@@ -140,7 +140,7 @@ func (c *checked) testsNotRun() conf.Problems {
 	return conf.Problems{{
 		Position: c.doc.Pos("tests"), Path: "tests",
 		Message: "they cannot run, because values other than secrets are missing",
-		Hint:    "set the variables and create the files that are listed as not checked, if only with placeholders; " +
+		Hint: "set the variables and create the files that are listed as not checked, if only with placeholders; " +
 			"passwords, tokens and keys that are settings of their own may stay missing",
 	}}
 }

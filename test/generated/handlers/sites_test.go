@@ -140,6 +140,7 @@ func (s *site) routes() string {
 	if s.layout.closed {
 		widest.rules = "auth: required"
 	}
+	widest.rules += ", opens: [" + s.layout.prefix + "/invoices]" // its route guards only GET
 	var lines strings.Builder
 	for _, r := range append([]route{widest}, routes...) {
 		settings := fmt.Sprintf("path: '%s', service: %s, %s", s.layout.prefix+r.path, s.name, r.rules)
