@@ -75,7 +75,10 @@ func LoadDraft(path string, content []byte, env func(string) (string, bool)) Dra
 		all := d.undecided[i] | d.needed[i]
 		if all != 0 || d.covered[i] != nil {
 			draft.OptOuts = append(draft.OptOuts, MissingOptOuts{
-				Position: d.Pos(indexPath("routes", i)), All: all.optOuts(), Needed: d.needed[i].optOuts(), Opens: d.covered[i],
+				Position: d.Pos(indexPath("routes", i)),
+				All:      all.optOuts(),
+				Needed:   d.needed[i].optOuts(),
+				Opens:    d.covered[i],
 			})
 		}
 	}
