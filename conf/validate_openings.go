@@ -129,7 +129,8 @@ func (c *comparison) guardOfHost(i int, guards *pathTree) (guarded int, lost key
 		s.walk(guards, 0, false)
 		for _, e := range s.found {
 			lost = c.keys[i].lacks(&c.keys[e.route]) & entranceKeys
-			if lost != 0 && e.path.Compare(own.path) != 0 && e.admitsSome(&own.requestSet) && c.forwardAlike(i, e.route) {
+			isInside := e.path.Compare(own.path) != 0 && e.admitsSome(&own.requestSet) && c.forwardAlike(i, e.route)
+			if lost != 0 && isInside && !c.hasOwnRules(i, e.route) {
 				return e.route, lost
 			}
 		}

@@ -228,6 +228,7 @@ func TestARouteMustNotForgetTheHostOfItsGuard(t *testing.T) {
 		{api + "/admin/report, require: []", loads},
 		{api + "/admin/report, service: b", loads},
 		{api + "/items", loads},
+		{"/api/*, host: h.test, ip: {allow: [10.0.0.1]}, opens: [/api/a] | /api/a, require: [a]", loads},
 		{"/*, host: h.test, require: [admin] | /api/*", loads},
 		{"/api/*, host: h.test, ip: {allow: [10.0.0.1]} | /api/* | /api/a", loads},
 	})
