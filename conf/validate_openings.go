@@ -110,7 +110,7 @@ func (v *validator) forgottenHosts(c *comparison) {
 		}
 		guarded, lost := c.guardOfHost(i, &guards)
 		isServed := func(wider int) bool {
-			return c.shareHandlers(wider, i) && within(v.doc.Routes[i].Methods, v.doc.Routes[wider].Methods)
+			return c.shareHandlers(wider, i) && c.order.coversAll([]int{wider}, i)
 		}
 		if lost == 0 || slices.ContainsFunc(c.order.allWider(i), isServed) {
 			continue
@@ -261,11 +261,12 @@ func (v *validator) rejectingRoute(c *comparison, i int, methods []string) strin
 }
 
 // hasOwnRules reports whether the route open rejects some callers whom the route guarded admits. It is then not laxer,
-// as where reading needs one permission and writing another.
+// as where reading needs one permission and writing another. A rule that nearly every customer meets does not count.
 func (c *comparison) hasOwnRules(open, guarded int) bool {
 	return slices.ContainsFunc(accessRules, func(rule accessRule) bool {
 		isForAll := rule.key == "allow" && c.keys[open].rule.treatsCustomersAlike
-		return !isForAll && c.isLost(&rule, open, guarded)
+		isDenylist := rule.key == "ip" && len(c.doc.Routes[open].IP.deniedFamilies()) == 0
+		return !isForAll && !isDenylist && c.isLost(&rule, open, guarded)
 	})
 }
 

@@ -18,9 +18,9 @@ const (
 )
 
 // judgeRoutes returns the verdict about some routes, and the problem that decides it. The service twin has the upstreams
-// of a. Text after " || " goes to the top level.
+// of a. Text after a line feed goes to the top level.
 func judgeRoutes(routes string) (verdict string, _ Problem) {
-	routes, rest, _ := strings.Cut(routes, " || ")
+	routes, rest, _ := strings.Cut(routes, "\n")
 	text := strings.Replace(fileWithRoutes(routes), "services: {", `services: {twin: {upstreams: ["http://a/"]}, `, 1)
 	_, problems := Parse("sluice.yaml", []byte(text+rest), testEnv)
 	verdict = loads
@@ -134,7 +134,7 @@ func TestARouteForSomeCallersMustHaveAPurpose(t *testing.T) {
 		{beta + anyOrg + ` | /*, allow: 'tier == "premium"'`, warns},
 		{beta + " | /*, methods: [GET]", warns},
 		{beta + " | /*, service: b, split: [{service: a, weight: 1%}]", warns},
-		{beta + ", name: beta | /* || waf: {exclude: [{rule: 942100, route: beta, reason: a}]}", warns},
+		{beta + ", name: beta | /*\nwaf: {exclude: [{rule: 942100, route: beta, reason: a}]}", warns},
 		{"/*, host: h.test, tenants: [acme] | /x/*, auth: none", warns},
 		{beta + " | /*, service: b, auth: none", loads},
 		{beta + " | /*, tenants: [acme]", loads},
@@ -225,6 +225,8 @@ func TestARouteMustNotForgetTheHostOfItsGuard(t *testing.T) {
 	checkVerdicts(t, [][3]string{
 		{api + "/admin/report, timeout: 5m", rejected, "routes[2]: has no host, so under other hosts it serves paths of"},
 		{api + "/admin/report | /*, methods: [OPTIONS], auth: none", rejected},
+		{api + "/admin/report | /*, headers: {X-Canary: a}", rejected},
+		{api + "/admin/report, ip: {deny: [192.0.2.1]}", rejected},
 		{api + "/admin/report, require: []", loads},
 		{api + "/admin/report, service: b", loads},
 		{api + "/items", loads},
@@ -254,12 +256,35 @@ func TestARoutesOwnRuleMustKeepAdminPathsClosed(t *testing.T) {
 	})
 }
 
+func TestTheFormOfARuleDoesNotHideItsAdminCondition(t *testing.T) {
+	conditions := strings.NewReplacer("!A", "!"+IsAdminPath, "P", `tier == "p"`, "S", `tenant == "s"`)
+	routes := func(wider, own string) string {
+		allow := func(rule string) string {
+			return "allow: '" + conditions.Replace(rule) + "'"
+		}
+		return "/*, " + allow(wider) + " | /api/*, " + allow(own)
+	}
+	var cases [][3]string
+	for _, wider := range []string{"!A", "(P && !A)", "P && !A || S", "S || P && !A", "P && (S || !A)"} {
+		cases = append(cases, [3]string{routes(wider, wider), loads})
+		for _, own := range []string{"!A && P", "(S && !A) && P", "(P && !A)", "P && (S || !A)", "(P || S) && !A"} {
+			cases = append(cases, [3]string{routes(wider, own), loads})
+		}
+		for _, own := range []string{"P", "!A && S || P", "P || S && !A", "S && (!A && S || P)", "P ? S : S || !A"} {
+			cases = append(cases, [3]string{routes(wider, own), rejected, "which also closes the paths"})
+		}
+	}
+	anonymous := `/*, allow: '!` + IsAdminPath + `' | /a/*, auth: optional, allow: 'request.method == "GET"'`
+	checkVerdicts(t, append(cases, [3]string{anonymous, rejected, "write `allow: '(RULE) && !"}))
+}
+
 func TestADenyListMustNotReplaceAnAllowlistInSilence(t *testing.T) {
 	const office = "/*, ip: {allow: [10.0.0.0/8]} | /a, ip: "
 	checkVerdicts(t, [][3]string{
 		{office + "{deny: [192.0.2.1]}", rejected, "routes[1].ip: has only deny"},
 		{office + `{deny: "${UNSET:-192.0.2.1}"}`, warns},
 		{"/*, ip: {allow: [10.0.0.0/8], deny: [0.0.0.0/0]} | /a, ip: {deny: [192.0.2.1]}", rejected},
+		{"/*, ip: {allow: [10.0.0.0/8], deny: [0.0.0.0/0]} | /a, ip: {deny: [0.0.0.0/0]}", loads},
 		{office + "{allow: [], deny: [192.0.2.1]}", loads},
 		{office + `{deny: [0.0.0.0/0, "::/0"]}`, loads},
 	})
@@ -316,7 +341,7 @@ func TestEachEntryOfAnAddressListMustHaveAnEffect(t *testing.T) {
 	} {
 		cases = append(cases, [3]string{"/*, ip: {" + c[0] + "}", c[1], c[2]})
 	}
-	const exception = "/*, ip: {allow: [10.0.0.1], deny: [192.0.2.1]} || waf: {ip: {deny: [10.0.0.0/8]}}"
+	const exception = "/*, ip: {allow: [10.0.0.1], deny: [192.0.2.1]}\nwaf: {ip: {deny: [10.0.0.0/8]}}"
 	checkVerdicts(t, append(cases, [3]string{exception, warns}))
 }
 
@@ -332,12 +357,14 @@ func TestTheConditionsOfARule(t *testing.T) {
 	for rule, want := range map[string][]string{
 		``:                                 nil,
 		`tenant != ''`:                     {hasTenant},
-		"a && // b && c\n (d || e && f)":   {"a", "(d||e&&f)"},
+		"a && // b && c\n (d || e && f)":   {"a", "d||e&&f"},
+		`((a && b) && !(c && d))`:          {"a", "b", "!(c&&d)"},
+		`(a) || (b)`:                       {"(a)||(b)"},
 		`a == "x && y" && tenant in ["a"]`: {`a=="x && y"`, `tenant in ["a"]`},
 		`a && b || c`:                      {"a&&b||c"},
 		`a && b ? c : d`:                   {"a&&b?c:d"},
 	} {
-		if got := conditionsOf(rule); !slices.Equal(got, want) {
+		if got := readRule(rule).conditions; !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", rule, got, want)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 // replacedRules reports each route whose own allow or ip drops a part of the wider one that it is not about.
 func (v *validator) replacedRules(c *comparison) {
 	routes := v.doc.Routes
-	closingAdmin := c.order.among(func(i int) bool { return c.keys[i].rule.closesAdminPaths })
+	closingAdmin := c.order.among(func(i int) bool { return strings.Contains(routes[i].Allow, IsAdminPath) })
 	allowlists := c.order.among(func(i int) bool { return routes[i].IP.isAllowlist() })
 	for i := range routes {
 		rt := &routes[i]
@@ -18,18 +18,23 @@ func (v *validator) replacedRules(c *comparison) {
 			continue
 		}
 		if rt.Allow != "" && rt.hasUnnamedAdminPaths() && !c.keys[i].rule.closesAdminPaths {
-			v.reportAdminPaths(c, i, c.replaced(i, closingAdmin, "allow"))
+			dropsPart := func(wider int) bool { return !c.keys[i].rule.demandsAllOf(c.keys[wider].rule) }
+			v.reportAdminPaths(c, i, c.replaced(i, closingAdmin, "allow", dropsPart))
 		}
 		hasOnlyDeny := len(rt.IP.Deny) > 0 && !v.given(indexPath("routes", i)+".ip.allow")
-		if hasOnlyDeny && !rt.IP.deniesAll() {
-			v.reportAllowlist(c, i, c.replaced(i, allowlists, "ip"))
+		if hasOnlyDeny {
+			opensFamily := func(wider int) bool { return !subset(routes[wider].IP.deniedFamilies(), rt.IP.Deny) }
+			v.reportAllowlist(c, i, c.replaced(i, allowlists, "ip", opensFamily))
 		}
 	}
 }
 
 // isAllowlist reports whether the lists reject a whole address family, but for some networks.
-func (l *IPLists) isAllowlist() bool {
-	return len(l.Allow) > 0 && slices.ContainsFunc(l.Deny, func(p Prefix) bool { return p.Bits() == 0 })
+func (l *IPLists) isAllowlist() bool { return len(l.Allow) > 0 && len(l.deniedFamilies()) > 0 }
+
+// deniedFamilies returns those of [allNetworks] that the deny list has.
+func (l *IPLists) deniedFamilies() []Prefix {
+	return slices.DeleteFunc(slices.Clone(allNetworks), func(all Prefix) bool { return !slices.Contains(l.Deny, all) })
 }
 
 // hasUnnamedAdminPaths reports whether the route ends with *, and has no segment admin of its own.
@@ -39,10 +44,10 @@ func (r *Route) hasUnnamedAdminPaths() bool {
 	return path.Rest && !slices.ContainsFunc(path.Segments, isAdmin)
 }
 
-// replaced returns the wider routes among some, whose value of a key route i replaces for the same handlers.
-func (c *comparison) replaced(i int, some *precedence, key string) *exposures {
+// replaced returns the wider routes among some, whose value of a key route i replaces for the same handlers, with a loss.
+func (c *comparison) replaced(i int, some *precedence, key string, loses func(wider int) bool) *exposures {
 	all := new(exposures)
-	for t := range c.order.takings(i, some, func(wider int) bool { return c.shareHandlers(wider, i) }) {
+	for t := range c.order.takings(i, some, func(wider int) bool { return c.shareHandlers(wider, i) && loses(wider) }) {
 		if wider := t.other.route; t.isNarrower() {
 			c.note(all, i, exposure{guarded: wider, lost: []string{key}, path: c.doc.Routes[wider].Path, certain: true})
 		}
@@ -57,9 +62,12 @@ func (v *validator) reportAdminPaths(c *comparison, i int, all *exposures) {
 	rt := &v.doc.Routes[i]
 	at := indexPath("routes", i)
 	all.worst.certain = len(rt.Require) == 0 // a permission may be one that only the staff has
+	rule := "(RULE) && !" + IsAdminPath
+	if rt.Auth == "required" {
+		rule = `tenant != "" && ` + rule
+	}
 	v.openf(all.worst.certain, at+".allow",
-		"to keep them closed, write `allow: 'tenant != \"\" && (RULE) && !"+IsAdminPath+"'` "+
-			"with this rule as RULE; "+
+		"to keep them closed, write `allow: '"+rule+"'` with this rule as RULE; "+
 			"if these callers are meant to reach them, "+v.needOpens(c, i, all),
 		"replaces the rule of %s, which also closes the paths with the segment admin", v.routeAt(all.worst.guarded, at))
 }
