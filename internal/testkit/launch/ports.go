@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os"
 	"strconv"
 	"sync"
 	"syscall"
@@ -78,6 +79,14 @@ func (p *portPool) takeBlock() bool {
 }
 
 func loopback(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
+
+// Before it starts or finds its first process, package os forks once to learn whether Linux has pidfds, and does so
+// without syscall.ForkLock. That child would hold a port that isFree has just closed, so let it come and go first.
+func init() {
+	if self, err := os.FindProcess(os.Getpid()); err == nil {
+		_ = self.Release() // it only closes a descriptor
+	}
+}
 
 func isFree(addr string) bool {
 	// A process that is forked meanwhile would hold the port until it executes its program.
