@@ -165,7 +165,7 @@ func compressed(payload []byte) ([]byte, byte) {
 	if len(payload) <= compressAbove {
 		return payload, 0
 	}
-	//lint:ignore SA1019 S2 is a part of the format of messages, which earlier versions must read
+	//lint:ignore SA1019 S2 is a part of the format of messages, which other nodes must read
 	c := s2.Encode(nil, payload)
 	if len(c) >= len(payload) {
 		return payload, 0

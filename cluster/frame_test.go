@@ -143,14 +143,13 @@ func FuzzHandover(f *testing.F) {
 		name: "gw-1", nonce: 5, generation: 2, seq: 900, configured: "ab", keys: [][]byte{make([]byte, 32), make([]byte, 16)},
 		peers: map[NodeID]inheritedPeer{9: {since: time.Unix(1, 2), name: "gw-2", addr: netip.MustParseAddrPort("[2001:db8::1]:7946"), windows: [numSpaces]window{{last: 1}, {last: 2}, {last: 3}}}},
 	}
-	f.Add(h.encode(withoutWindowBits))
-	f.Add(h.encode(withWindowBits))
+	f.Add(h.encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		h, err := parseHandover(b)
 		if err != nil {
 			return
 		}
-		again, err := parseHandover(h.encode(withWindowBits))
+		again, err := parseHandover(h.encode())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -196,23 +195,6 @@ func TestTheWindowTakesEveryNumberOnce(t *testing.T) {
 			if want {
 				seen[seq] = true
 				newest = max(newest, seq)
-			}
-		}
-	}
-}
-
-func TestARestartedWindowTakesNothingOld(t *testing.T) {
-	for _, last := range []uint64{0, 1, 63, 64, 65, 127, windowBits - 1, windowBits, windowBits + 1, 1 << 40} {
-		var w window
-		w.restart(last)
-		for back := range min(last+1, windowBits+100) {
-			if w.accept(last - back) {
-				t.Fatalf("after restart(%d), %d is taken", last, last-back)
-			}
-		}
-		for seq := last + 1; seq < last+200; seq++ {
-			if !w.accept(seq) || w.accept(seq) {
-				t.Fatalf("after restart(%d), %d is not taken once", last, seq)
 			}
 		}
 	}

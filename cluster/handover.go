@@ -16,9 +16,6 @@ import (
 //	count of keys  keys
 //	count of peers (2)  peers: id (8), since (8), name, address, newest number of each window (8 each)
 //	for each peer: id (8), bits of each window
-//
-// Format 1 lacks the last line, so all numbers up to the newest count as seen. Nothing may follow it, because 0.1 reads
-// the rest as replicated entries.
 type handover struct {
 	name       string
 	nonce      uint32
@@ -29,15 +26,12 @@ type handover struct {
 	peers      map[NodeID]inheritedPeer
 }
 
-// The formats of a handover.
-const (
-	withoutWindowBits = 1
-	withWindowBits    = 2
-)
+// handoverFormat is the first byte of a handover.
+const handoverFormat = 2
 
-func (h *handover) encode(format byte) []byte {
+func (h *handover) encode() []byte {
 	le := binary.LittleEndian
-	b := []byte{format}
+	b := []byte{handoverFormat}
 	b = fields.AppendText(b, h.name)
 	b = le.AppendUint32(b, h.nonce)
 	b = le.AppendUint32(b, h.generation)
@@ -57,9 +51,6 @@ func (h *handover) encode(format byte) []byte {
 			b = le.AppendUint64(b, w.last)
 		}
 	}
-	if format == withoutWindowBits {
-		return b
-	}
 	for id, p := range h.peers {
 		b = le.AppendUint64(b, uint64(id))
 		for _, w := range p.windows {
@@ -75,8 +66,7 @@ var errHandover = errors.New("the predecessor's handover cannot be read")
 
 func parseHandover(b []byte) (*handover, error) {
 	r := fields.Of(b)
-	format := r.Byte()
-	if format != withoutWindowBits && format != withWindowBits {
+	if r.Byte() != handoverFormat {
 		return nil, errHandover
 	}
 	h := &handover{name: r.Text(), nonce: r.Uint32(), generation: r.Uint32(), seq: r.Uint64(), configured: r.Text()}
@@ -90,13 +80,11 @@ func parseHandover(b []byte) (*handover, error) {
 		p := inheritedPeer{since: time.Unix(0, int64(r.Uint64())), name: r.Text()}
 		p.addr, _ = netip.ParseAddrPort(r.Text())
 		for i := range p.windows {
-			p.windows[i].restart(r.Uint64())
+			p.windows[i].last = r.Uint64()
 		}
 		h.peers[id] = p
 	}
-	if format == withWindowBits {
-		h.readWindowBits(&r)
-	}
+	h.readWindowBits(&r)
 	if r.Bad() || h.nonce == 0 || h.name == "" || len(h.keys) == 0 {
 		return nil, errHandover
 	}
@@ -154,14 +142,5 @@ func (n *Node) Handover() ([]byte, error) {
 			h.peers[m.ID] = i
 		}
 	}
-	return h.encode(withWindowBits), nil
-}
-
-// HandoverInFormat1 converts what [Node.Handover] has returned to the format that versions up to 0.8 read.
-func HandoverInFormat1(state []byte) ([]byte, error) {
-	h, err := parseHandover(state)
-	if err != nil {
-		return nil, err
-	}
-	return h.encode(withoutWindowBits), nil
+	return h.encode(), nil
 }

@@ -188,15 +188,18 @@ func TestAHandoverGivesUpAndSaysSo(t *testing.T) {
 
 func TestTheHandoverOfAReleaseIsReadAndWrittenExactly(t *testing.T) {
 	const zeros = "\x00\x00\x00\x00\x00\x00\x00"
-	const released = "\x01\x02gw" + "\x05\x00\x00\x00" + "\x02\x00\x00\x00" + "\x09" + zeros + "\x02ab" + "\x01\x03key" +
+	const head = "\x02\x02gw" + "\x05\x00\x00\x00" + "\x02\x00\x00\x00" + "\x09" + zeros + "\x02ab" + "\x01\x03key" +
 		"\x01\x00" + "\x07" + zeros + "\x01" + zeros + "\x04peer" + "\x0e127.0.0.1:7946" +
 		"\x64" + zeros + "\x00" + zeros + "\x00" + zeros
+	var bits [3 * 65 * 8]byte
+	bits[100/8] = 1<<(99%8) | 1<<(100%8)
+	released := head + "\x07" + zeros + string(bits[:])
 	h := must.Get(parseHandover([]byte(released)))
-	if ours := must.Get(HandoverInFormat1(h.encode(withWindowBits))); string(ours) != released {
+	if ours := h.encode(); string(ours) != released {
 		t.Errorf("a release cannot read %q", ours)
 	}
 	w := h.peers[7].windows[byDatagram]
-	if w.accept(99) || w.accept(100) || !w.accept(101) {
-		t.Error("the window does not continue after 100")
+	if w.accept(99) || w.accept(100) || !w.accept(98) || !w.accept(101) {
+		t.Error("the window does not have exactly 99 and 100")
 	}
 }

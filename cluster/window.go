@@ -32,14 +32,3 @@ func (w *window) accept(seq uint64) bool {
 	w.bits[word] |= bit
 	return true
 }
-
-// restart treats everything up to seq as seen.
-func (w *window) restart(seq uint64) {
-	*w = window{last: seq}
-	for i := range w.bits {
-		w.bits[i] = ^uint64(0)
-	}
-	if seq%64 != 63 {
-		w.bits[seq/64%uint64(len(w.bits))] = 1<<(seq%64+1) - 1
-	}
-}

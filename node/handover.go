@@ -22,7 +22,6 @@ func (a *app) parts() []upgrade.Part {
 	}
 	sessions, live := a.logins.Store, a.metrics.Live()
 	customers := func() []byte { return a.customers.Encode(time.Now()) }
-	gossip, gossipInFormat1 := a.gossip.Parts()
 	return []upgrade.Part{
 		{Name: "keys", Early: true, Export: whole(a.keys.Export), Restore: a.keys.Import},
 		{Name: "upstreams", Early: true, Export: whole(a.upstreams.Export), Restore: a.upstreams.Import},
@@ -38,8 +37,7 @@ func (a *app) parts() []upgrade.Part {
 			Resume: sessions.Resume, HandedOver: sessions.HandedOver,
 		},
 		{Name: "unsaved sessions", Optional: true, Export: sessions.ExportUnsaved, Restore: sessions.RestoreUnsaved},
-		gossip,
-		gossipInFormat1,
+		a.gossip.Part(),
 		replicatedPart(a.replicated), // after gossip, which adds entries
 		{ // the traffic of the last day, and then what the predecessor counts until its end
 			Name: "series", Optional: true, Export: whole(live.Store().HandOver), Restore: a.metrics.RestoreLive,

@@ -111,7 +111,8 @@ const (
 // Once a node has been ready, limits do not make it unready again. Other nodes would have the same problem,
 // and requests that need no quota are still served. Only a starting node waits, so that its first requests
 // are not refused because a majority or Redis is missing. It also waits as long as its key for limits
-// differs from the other nodes': it would count separately and admit every quota a second time.
+// differs from the other nodes': it would count separately and admit every quota a second time. The same holds while a
+// member is too old.
 func (a *app) watchLimits(ctx context.Context) error {
 	if !a.limits.Shared() {
 		return nil
@@ -120,6 +121,7 @@ func (a *app) watchLimits(ctx context.Context) error {
 	started := a.chain.HasPredecessor() // it continues with its predecessor's state
 	var shares ownShareWatch
 	var lifts liftWatch
+	hadOlder := false
 	for range wait.Poll(ctx, limitsPoll) {
 		s := a.limits.Stats().Cluster
 		a.health.Degrade("limits shares", shares.update(time.Now(), s, a.log))
@@ -130,7 +132,12 @@ func (a *app) watchLimits(ctx context.Context) error {
 		a.health.Degrade(alert.LostCounts, lossTrouble(s))
 		a.health.Degrade("limits redis", otherRedisTrouble(s))
 		lifts.update(ctx, view.LossesLifted(a.replicated), a.limits)
-		a.health.Degrade("versions", a.gossip.NewerMembers())
+		older := a.gossip.OlderMembers()
+		if older != nil && !hadOlder {
+			a.log.Error("the cluster has nodes that are too old", telemetry.KeyError, older)
+		}
+		hadOlder = older != nil
+		a.health.Degrade("versions", telemetry.Troubles(older, a.gossip.NewerMembers()))
 		nameTaken := a.gossip.NameTaken()
 		a.health.Degrade("name", nameTaken)
 		if a.startConfig.Redis != nil {
@@ -145,8 +152,8 @@ func (a *app) watchLimits(ctx context.Context) error {
 				err = nil
 			}
 			err = cmp.Or(strangers, err)
-			if nameTaken != nil {
-				err = nameTaken
+			if outside := cmp.Or(older, nameTaken); outside != nil {
+				err = outside
 				began = time.Now() // the timeout counts from when the cluster has this node
 			}
 			a.health.Set("limits", err)

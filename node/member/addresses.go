@@ -7,8 +7,7 @@ import (
 	"sluice/limiter"
 )
 
-// addressesTopic is the topic on which limiters report the requests of addresses that they have admitted. Versions up
-// to 0.8 do not know it, and drop its messages.
+// addressesTopic is the topic on which limiters report the requests of addresses that they have admitted.
 const addressesTopic = "addresses"
 
 // AddressPeers returns the nodes to which the limiter reports the counts of addresses.

@@ -4,33 +4,19 @@ import (
 	"context"
 	"time"
 
-	"sluice/cluster"
 	"sluice/node/upgrade"
 )
 
-// Parts returns the member's parts of one handover, which must be sent in this order. Both have the whole state, and
-// a successor joins with the first that it knows. Versions up to 0.8 know only the second.
-func (g *Membership) Parts() (current, format1 upgrade.Part) {
-	var state []byte // nil: this process was not a member
-	current = upgrade.Part{Name: "member", Restore: g.Join, Resume: g.resume}
-	current.Export = func(send func([]byte) error) (err error) {
-		if state, err = g.handOver(); state == nil {
+// Part returns the member's part of a handover.
+func (g *Membership) Part() upgrade.Part {
+	export := func(send func([]byte) error) error {
+		state, err := g.handOver()
+		if state == nil {
 			return err
 		}
 		return send(state)
 	}
-	format1 = upgrade.Part{Name: "cluster", Restore: g.Join}
-	format1.Export = func(send func([]byte) error) error {
-		if state == nil {
-			return nil
-		}
-		converted, err := cluster.HandoverInFormat1(state)
-		if err != nil {
-			return err
-		}
-		return send(converted)
-	}
-	return current, format1
+	return upgrade.Part{Name: "member", Export: export, Restore: g.Join, Resume: g.resume}
 }
 
 // handOver ends the member and returns its state, or nil if this process is not a member.

@@ -79,8 +79,7 @@ func TestHandoverWhileAnotherNodeAsks(t *testing.T) {
 		}
 	}
 
-	part, _ := g.Parts()
-	if err := part.Export(func([]byte) error { return nil }); err != nil || g.Current() != nil {
+	if err := g.Part().Export(func([]byte) error { return nil }); err != nil || g.Current() != nil {
 		t.Errorf("%v; still a member: %t", err, g.Current() != nil)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"sluice/cluster"
 	"sluice/limiter/lease"
+	"sluice/node/upgrade"
 )
 
 // limitsTopic is the topic for the limiters' messages.
@@ -24,6 +25,7 @@ const limitsTopic = "limits"
 // message.
 type peers struct {
 	self    cluster.NodeID // the id of this process's limiter, or of the predecessor's that it continues
+	version string         // of this binary
 	current atomic.Pointer[limitsMember]
 	receive func(from lease.Member, payload []byte) // set before the first member runs
 
@@ -73,19 +75,20 @@ func (p *peers) Members() (members []lease.Member, left []uint32) {
 			left = append(left, m.ID.Stable())
 		}
 	}
-	p.members = limitersOf(all, p.self)
+	p.members = p.limitersOf(all)
 	return slices.Collect(maps.Keys(p.members)), left
 }
 
-// limitersOf returns the members that are alive or suspect, by their limiters. self is this process's limiter.
-func limitersOf(all []cluster.Member, self cluster.NodeID) map[lease.Member]cluster.NodeID {
+// limitersOf returns the members that are alive or suspect, by their limiters. It leaves out those that are too old:
+// they would drop some messages without a word, so that quotas would go wrong.
+func (p *peers) limitersOf(all []cluster.Member) map[lease.Member]cluster.NodeID {
 	members := make(map[lease.Member]cluster.NodeID, len(all))
 	for _, m := range all {
 		switch {
 		case !m.Present():
 		case m.Self:
-			members[lease.Member(self)] = m.ID
-		case SharesLimits(m.Meta):
+			members[lease.Member(p.self)] = m.ID
+		case SharesLimits(m.Meta) && !upgrade.TooOld(m.Version, p.version):
 			members[replaceNonce(m.ID, m.Meta[metaNonce:])] = m.ID
 		}
 	}
@@ -108,7 +111,7 @@ func (p *peers) Send(to lease.Member, payload []byte, reliable bool) error {
 
 // Limiters returns the known limiters, for the successor's Inherit.
 func (g *Membership) Limiters() (text []byte) {
-	for limiter, m := range limitersOf(g.Members(), g.peers.self) {
+	for limiter, m := range g.peers.limitersOf(g.Members()) {
 		text = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(text, uint64(limiter)), uint64(m))
 	}
 	return text
@@ -133,7 +136,7 @@ func replaceNonce(member cluster.NodeID, text []byte) lease.Member {
 }
 
 // A node publishes as its meta data: a version, the fingerprint of its key for limits, and the low half of
-// its limiter's id. Nothing may follow, because 0.1 shares limits only with nodes whose data has exactly this size.
+// its limiter's id.
 const (
 	nodeMetaVersion = 2
 	metaKey         = 1

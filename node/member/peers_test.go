@@ -7,7 +7,7 @@ import (
 	"sluice/cluster"
 )
 
-func TestTheMetaDataIsExactlyThatOfTheFirstRelease(t *testing.T) {
+func TestTheMetaDataIsExactlyThatOfTheLastRelease(t *testing.T) {
 	const released = "\x02" + "key-hash" + "\x00\x00\x00\x07"
 	if got := nodeMeta([8]byte([]byte("key-hash")), 7); string(got) != released {
 		t.Errorf("the meta data is %q, want %q", got, released)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sluice/cluster"
+	"sluice/node/upgrade"
 )
 
 // Dead returns the members that have failed and not come back, also not as another incarnation.
@@ -54,6 +55,22 @@ func newerAmong(members []cluster.Member) error {
 	}
 	return fmt.Errorf("messages of %s are of a newer format than this version reads: "+
 		"this node shares no limits with it; upgrade this node, too", strings.Join(names, ", "))
+}
+
+// OlderMembers returns an error that names the members with which this node cannot share limits, because their version
+// is too old.
+func (g *Membership) OlderMembers() error {
+	var names []string
+	for _, m := range g.Members() {
+		if m.Present() && upgrade.TooOld(m.Version, g.version) {
+			names = append(names, fmt.Sprintf("%s (version %s)", m.Name, m.Version))
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	return fmt.Errorf("this version shares no limits with the older %s: bring all nodes to %s first",
+		strings.Join(names, ", "), upgrade.OldestVersion)
 }
 
 // OtherLimitKeys returns an error that names the members whose key for limits differs from ours.

@@ -70,6 +70,9 @@ func (c *Chain) readHello() error {
 		return fmt.Errorf("the running version %s hands over with protocol %d, but this one (%s) needs %d: restart instead",
 			c.predecessor.Version, c.predecessor.Protocol, c.version, handoverProtocol)
 	}
+	if err := c.checkVersion(c.predecessor.Version); err != nil {
+		return err
+	}
 	c.Generation = c.predecessor.Generation + 1
 	return c.wire.parts(func(name string, content []byte) error {
 		c.early[name] = append(c.early[name], content...)

@@ -18,11 +18,10 @@ type Part struct {
 	Restore func([]byte) error
 	// Resume makes the component continue after Export, because the successor failed. nil: nothing to do.
 	Resume func() error
-	// HandedOver is called when the successor has the state, with a function to ask it. That is nil for an optional
-	// part that the successor does not know. nil: nothing to do.
+	// HandedOver is called when the successor has the state, with a function to ask it. nil: nothing to do.
 	HandedOver func(ask func([]byte) ([]byte, error))
 	// Follow is called when the successor has the state, with a function that sends it more pieces for Restore until
-	// this process ends. Older successors ignore them. nil: nothing follows.
+	// this process ends. nil: nothing follows.
 	Follow func(send func([]byte) error)
 }
 

@@ -1,13 +1,13 @@
 package upgrade
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -155,7 +155,7 @@ func (s *Successor) sendState() error {
 	case kind != msgReady || json.Unmarshal(content, &s.introduction) != nil:
 		return fmt.Errorf("unexpected message %q from the successor instead of ready", kind)
 	}
-	if err := o.CheckRoom(s.PID); err != nil {
+	if err := cmp.Or(o.Chain.checkVersion(s.Version), o.CheckRoom(s.PID)); err != nil {
 		s.kill()
 		return err
 	}
@@ -217,11 +217,7 @@ func (s *Successor) commit() error {
 	}
 	go s.listen() // until the wire is closed when this process ends
 	for _, p := range s.parts {
-		switch {
-		case p.HandedOver == nil:
-		case p.Optional && !slices.Contains(s.introduction.Parts, p.Name):
-			p.HandedOver(nil)
-		default:
+		if p.HandedOver != nil {
 			p.HandedOver(s.ask)
 		}
 		if p.Follow != nil {

@@ -32,7 +32,7 @@ const (
 	msgAgain    = 'u' // another upgrade was requested
 	msgEnd      = 'e' // the predecessor ends its streams now
 	msgServes   = 'v' // the successor accepts connections, and the pid file and the service manager know it
-	msgStops    = 'z' // the successor stops, so the node is not ready; 0.5.0 and earlier ignore it
+	msgStops    = 'z' // the successor stops, so the node is not ready
 )
 
 // maxMessage bounds a message. Larger parts must be sent in several messages.
@@ -51,7 +51,7 @@ type hello struct {
 type introduction struct {
 	PID     int      `json:"pid"`
 	Version string   `json:"version"`
-	Parts   []string `json:"parts,omitempty"` // that it knows
+	Parts   []string `json:"parts,omitempty"` // that it knows; a predecessor of 0.11.0 reads them
 }
 
 // errAborted is returned when the predecessor has decided to continue.

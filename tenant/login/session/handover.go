@@ -133,14 +133,9 @@ func (s *Store) TakeOver() {
 // requestPrefix begins the predecessor's requests about sessions. No request of the limiter begins with a zero.
 const requestPrefix = "\x00sessions"
 
-// HandedOver makes the successor this process's only peer while it drains. ask is nil if the successor is of a version
-// without such sessions.
+// HandedOver makes the successor this process's only peer while it drains.
 func (s *Store) HandedOver(ask func([]byte) ([]byte, error)) {
-	r := &route{handsOver: true}
-	if ask != nil {
-		r.peers = successor(ask)
-	}
-	s.setRoute(r)
+	s.setRoute(&route{handsOver: true, peers: successor(ask)})
 }
 
 // successor implements [Peers] with a function that reaches [Store.HandlePredecessor].

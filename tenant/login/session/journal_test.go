@@ -82,7 +82,7 @@ func TestAFullDiskBringsNoSessionBack(t *testing.T) {
 	if err := s.ExportUnsaved(next.RestoreUnsaved); err != nil {
 		t.Fatal(err)
 	}
-	s.HandedOver(nil)
+	s.HandedOver(next.HandlePredecessor(nil))
 	next.TakeOver()
 	for _, later := range []*Store{next, openAlone(t, path, true)} {
 		want(t, later, stolenCookie, "")

@@ -1,0 +1,129 @@
+package upgrade
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"sluice/internal/must"
+	"sluice/internal/testkit"
+	"sluice/internal/testkit/long"
+	"sluice/limiter/redis/redistest"
+	"sluice/test/internal/cli"
+	"sluice/test/internal/gateways"
+)
+
+// release010 is the commit of 0.10.0, which is also the version of its build.
+const release010 = "f2c7db6"
+
+const tooOldConfig = `
+node: {name: "{{.Name}}", data_dir: "{{.Dir}}/data", drain_timeout: 1s}
+listeners: [{address: "{{.Listen}}"}]
+admin: {address: "{{.Admin}}", token: the-operator-of-this-test}
+{{if .Peers}}
+cluster: {bind: "{{.Gossip}}", join: [{{.Peers}}], secret: "{{.Secret}}", nodes: {{.Nodes}}}
+{{end}}
+{{.Redis}}
+routes: [{path: /*, respond: ok, auth: none, limit: {requests: 100000, per: 1h, by: route}}]
+`
+
+// tooOldRelease returns the binary of 0.10.0 in a long run. Other runs build only the last release, so they get a copy
+// of it that calls itself 0.10.0.
+func tooOldRelease(t *testing.T) string {
+	if long.On() {
+		return testkit.Released(t, release010)
+	}
+	released := must.Get(os.ReadFile(testkit.Released(t, testkit.LastRelease)))
+	path := filepath.Join(t.TempDir(), "sluice")
+	testkit.WriteProgram(t, path, bytes.ReplaceAll(released, []byte(testkit.LastRelease), []byte(release010)))
+	return path
+}
+
+// startTooOld starts nodes of 0.10.0, each from a binary of its own.
+func startTooOld(t *testing.T, nodes int, redis string) *testkit.Cluster {
+	c := testkit.NewCluster(t, testkit.ClusterOptions{Nodes: nodes, Config: tooOldConfig, Vars: map[string]any{"Redis": redis}})
+	old := tooOldRelease(t)
+	for _, g := range c.Nodes {
+		g.Command.Path = filepath.Join(t.TempDir(), "sluice")
+		testkit.CopyProgram(t, old, g.Command.Path)
+	}
+	c.StartTogether()
+	return c
+}
+
+func TestAnUpgradeInPlaceWithAVersionThatIsTooOldFails(t *testing.T) {
+	t.Parallel()
+	g := startTooOld(t, 1, "").Nodes[0]
+	refused := func(binary string) {
+		t.Helper()
+		pid := gateways.PID(t, g)
+		testkit.CopyProgram(t, binary, g.Command.Path)
+		advice := []string{release010 + " is too old", "bring all nodes to 0.11.0 first", "a restart suffices"}
+		cli.Says(t, 1, advice, "reload", "--upgrade", "-c", g.Config)
+		g.Client(t).Get("/").Want(http.StatusOK)
+		if now := gateways.PID(t, g); now != pid {
+			t.Errorf("process %d serves, and no longer %d", now, pid)
+		}
+	}
+	refused(testkit.Sluice(t))
+
+	g.Stop()
+	g.Start()
+	g.Client(t).Get("/").Want(http.StatusOK)
+	refused(tooOldRelease(t)) // the way back
+}
+
+func TestANodeStaysUnreadyBesideNodesThatAreTooOld(t *testing.T) {
+	t.Parallel()
+	t.Run("gossip", func(t *testing.T) { startBesideTooOld(t, "") })
+	t.Run("redis", func(t *testing.T) {
+		startBesideTooOld(t, fmt.Sprintf("redis: {addresses: [%q]}", redistest.Start(t).Address))
+	})
+}
+
+func startBesideTooOld(t *testing.T, redis string) {
+	nodes := startTooOld(t, 3, redis).Nodes
+	old, current := nodes[:2], nodes[2]
+	current.Stop()
+	testkit.CopyProgram(t, testkit.Sluice(t), current.Command.Path)
+	current.Launch()
+	awaitReadiness(t, current, http.StatusServiceUnavailable,
+		"gw-1 (version "+release010+"), gw-2 (version "+release010+"): bring all nodes to 0.11.0 first")
+	current.WaitOutput("the cluster has nodes that are too old", testkit.Timeout)
+	for _, g := range old {
+		awaitReadiness(t, g, http.StatusOK, "")
+		g.Client(t).Get("/").Want(http.StatusOK)
+	}
+
+	// The advice works: the node becomes ready by itself.
+	for _, g := range old {
+		awaitReadiness(t, current, http.StatusServiceUnavailable, g.Name+" (version "+release010+")")
+		testkit.CopyProgram(t, testkit.Released(t, testkit.LastRelease), g.Command.Path)
+		gateways.Upgrade(t, g)
+	}
+	current.AwaitReady()
+
+	// A node that is too old comes back. The running node names it, and keeps serving.
+	old[0].Stop()
+	testkit.CopyProgram(t, tooOldRelease(t), old[0].Command.Path)
+	old[0].Launch()
+	awaitReadiness(t, current, http.StatusOK, "gw-1 (version "+release010+"): bring all nodes to 0.11.0 first")
+	current.Client(t).Get("/").Want(http.StatusOK)
+}
+
+// awaitReadiness waits until /readyz returns a status, and has a text.
+func awaitReadiness(t *testing.T, g *testkit.Gateway, status int, text string) {
+	t.Helper()
+	admin := testkit.NewClient(t, g.AdminURL)
+	testkit.Eventually(t, testkit.Timeout, func() error {
+		r, err := admin.Try(http.MethodGet, "/readyz")
+		if err == nil && (r.Status != status || !strings.Contains(string(r.Body), text)) {
+			return fmt.Errorf("%s: %d %s; want %d and %q", g.Name, r.Status, r.Body, status, text)
+		}
+		return err
+	})
+}
