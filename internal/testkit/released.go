@@ -11,24 +11,13 @@ import (
 	"sluice/internal/testkit/long"
 )
 
-// The commits of the releases that every run uses. Only long runs use the others.
-const (
-	// LastRelease is the newest release.
-	LastRelease = "5f35315"
-	// Release010 is 0.10.0. It is the last release that imports a revoked API key again.
-	Release010 = "f2c7db6"
-	// Release09 is 0.9.0. It is the last release that does not count customers for the alert outage.
-	Release09 = "b5027b5"
-	// Release08 is 0.8.0. It is the last release that cannot share the counts of addresses.
-	Release08 = "7d16e93"
-	// Release07 is 0.7.0. It is the last release that has no side limits, does not report who holds the slots of a
-	// service, and bans a subject across tenants.
-	Release07 = "60e6cc9"
-)
+// LastRelease is the commit of the newest release. It is the only one that works beside this version, and the only one
+// that every run builds.
+const LastRelease = "5f35315"
 
-// Releases are the commits of all released versions, the oldest first.
+// Releases are the commits of all released versions, the oldest first. The data of each must open.
 var Releases = []string{
-	"056493c", "ac9e0d1", "0516d32", "30eff10", "35aad04", "b64c779", Release07, Release08, Release09, Release010,
+	"056493c", "ac9e0d1", "0516d32", "30eff10", "35aad04", "b64c779", "60e6cc9", "7d16e93", "b5027b5", "f2c7db6",
 	LastRelease,
 }
 

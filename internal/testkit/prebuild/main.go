@@ -1,6 +1,6 @@
 // Prebuild compiles the programs that integration tests run beside the gateway, so that no compiler competes with the
-// tests: the releases that every run uses, or all of them, and the tools of the module test. Run it in the root of the
-// checkout, with the GOFLAGS and CGO_ENABLED of the tests:
+// tests: the last release, or also the older ones of long runs, and the tools of the module test. Run it in the
+// root of the checkout, with the GOFLAGS and CGO_ENABLED of the tests:
 //
 //	go run ./internal/testkit/prebuild [-all]
 package main
@@ -15,11 +15,11 @@ import (
 )
 
 func main() {
-	all := flag.Bool("all", false, "build all releases")
+	all := flag.Bool("all", false, "also build the releases since 0.4.0")
 	flag.Parse()
-	commits := []string{testkit.Release07, testkit.Release08, testkit.Release09, testkit.Release010, testkit.LastRelease}
+	commits := []string{testkit.LastRelease}
 	if *all {
-		commits = testkit.Releases
+		commits = testkit.Releases[3:]
 	}
 	if err := prebuild(commits); err != nil {
 		fmt.Fprintln(os.Stderr, "prebuild:", err)

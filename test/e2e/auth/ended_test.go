@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
-	"sluice/test/internal/releases"
 )
 
 // test/generated/access plays generated lives. These tests have what its model leaves out: limits, bills,
@@ -181,13 +180,9 @@ func TestADeletionRefillsNoQuotaAndEndsTheBill(t *testing.T) {
 	})
 }
 
-// A node of 0.4.0 knows neither the record of a deletion nor a claim, and revokes only the key that it is told to.
 func TestAReleasedNodeEndsWhatThisOneHasEnded(t *testing.T) {
 	t.Parallel()
-	releases.Beside(t, releases.V04, endBeside)
-}
-
-func endBeside(t *testing.T, release int, binary string) {
+	binary := testkit.Released(t, testkit.LastRelease)
 	p := startPortal(t, 1, 10_000)
 	released := testkit.StartGatewayWith(t, testkit.Command{Path: binary}, `
 node: {data_dir: "{{.Dir}}/data", drain_timeout: 1s}
@@ -206,13 +201,7 @@ routes: [{path: /*, respond: ok, auth: required}]
 	child := p.makeKey(maker.sent(), object{"name": "child"})
 	admin := testkit.NewClient(t, released.AdminURL)
 	admin.Do("DELETE", "/api/v1/keys/"+maker.ID, testkit.Bearer("the-operator-of-this-test")).Want(204)
-	rotation := p.call("POST", "/keys/"+child.ID+"/rotate", object{}, ann)
-	if release == releases.V04 {
-		rotation.Want(409)
-		wantParts(t, string(p.call("GET", "/keys", nil, ann).Body), `"state": "revoked"`)
-	} else {
-		rotation.Want(404) // the release has revoked it with its maker
-	}
+	p.call("POST", "/keys/"+child.ID+"/rotate", object{}, ann).Want(404) // the release has revoked it with its maker
 
 	key := p.makeKey(ann, object{"name": "app"})
 	p.call("POST", "/domains", object{"name": "api.example.com"}, ann).Want(201)

@@ -24,7 +24,6 @@ import (
 	"sluice/test/internal/cli"
 	"sluice/test/internal/drill"
 	"sluice/test/internal/issuers"
-	"sluice/test/internal/releases"
 )
 
 // A budget, and how long its clients go on after the last admission. In a short run it is spent within seconds. In a
@@ -318,13 +317,10 @@ alerts: {rules: {budget: "> 90%"}}
 	}
 }
 
-// A released node keeps the allocation tables of budgets that it does not have. One of 0.1.0 knows no budgets at all.
+// A released node keeps the allocation tables of budgets that it does not have.
 func TestReleasedNodesCountOverdrafts(t *testing.T) {
 	t.Parallel()
-	releases.Beside(t, releases.V01, countOverdraftsBeside)
-}
-
-func countOverdraftsBeside(t *testing.T, _ int, released string) {
+	released := testkit.Released(t, testkit.LastRelease)
 	binary := filepath.Join(t.TempDir(), "sluice")
 	testkit.CopyProgram(t, released, binary)
 	f := drill.Start(t, drill.Options{Nodes: 3, Partition: "strict", Binary: binary, Service: &model{pause: func() {}}})

@@ -21,7 +21,6 @@ import (
 	"sluice/internal/testkit/long"
 	"sluice/node/admin/usageapi"
 	"sluice/test/internal/gateways"
-	"sluice/test/internal/releases"
 )
 
 // endingsConfig sells each request as overage, and exports both that and the served requests. An endpoint of gRPC has
@@ -252,13 +251,10 @@ func TestRequestsThatHangAtOneNodeTurnNoneAtAnotherIntoOverage(t *testing.T) {
 	s.awaitBilled(2)
 }
 
-// A released node exports the hang-ups of the others, once. One of 0.5.0 counts its own as errors.
+// A released node exports the hang-ups of the others, once.
 func TestHangUpsAreExportedOnceBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
-	releases.Beside(t, releases.V05, exportHangUpsBeside)
-}
-
-func exportHangUpsBeside(t *testing.T, release int, released string) {
+	released := testkit.Released(t, testkit.LastRelease)
 	service, arrived, _ := holdingService(t)
 	s := startShop(t, holdingConfig(service, "requests: 1000", ""), released)
 	acme := s.key("cus_acme")
@@ -283,10 +279,7 @@ func exportHangUpsBeside(t *testing.T, release int, released string) {
 	}
 	hangUpAt(s.Nodes[0], 4)
 	hangUpAt(s.Nodes[2], 2)
-	billed := int64(4 + 2)
-	if release == releases.V05 {
-		billed = 4
-	}
+	const billed = 4 + 2
 	s.awaitBilled(billed)
 	hangUpAt(s.Nodes[1], 3)
 	s.Nodes[0].Stop()

@@ -18,7 +18,6 @@ import (
 	"sluice/node/admin/usageapi"
 	"sluice/test/internal/cli"
 	"sluice/test/internal/expect"
-	"sluice/test/internal/releases"
 )
 
 // ledgerSteps is how many steps each customer takes.
@@ -301,10 +300,7 @@ func (b *buyer) invoice(begins, ends time.Time) map[string]string {
 
 func TestACreditIsSpentOnceBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
-	releases.Beside(t, releases.V04, spendACreditBeside)
-}
-
-func spendACreditBeside(t *testing.T, _ int, released string) {
+	released := testkit.Released(t, testkit.LastRelease)
 	s := startShop(t, `
 auth: {api_keys: {}}
 services: {api: {upstreams: ["http://127.0.0.1:8000"]}}

@@ -18,7 +18,6 @@ import (
 	"sluice/test/internal/expect"
 	"sluice/test/internal/gateways"
 	"sluice/test/internal/issuers"
-	"sluice/test/internal/releases"
 )
 
 const healthChecksConfig = `
@@ -188,13 +187,10 @@ func TestHealthChecksDoNotHideAnOutage(t *testing.T) {
 	})
 }
 
-// TestHealthChecksBesideANodeOfTheLastRelease: no count is lost. A node of 0.5.0 cannot tell health checks apart.
+// TestHealthChecksBesideANodeOfTheLastRelease: no count is lost.
 func TestHealthChecksBesideANodeOfTheLastRelease(t *testing.T) {
 	t.Parallel()
-	releases.Beside(t, releases.V05, countHealthChecksBeside)
-}
-
-func countHealthChecksBeside(t *testing.T, release int, released string) {
+	released := testkit.Released(t, testkit.LastRelease)
 	c := newCheckedCluster(t, 2, "off")
 	current, old := c.nodes[0], c.nodes[1]
 	old.Command.Path = filepath.Join(t.TempDir(), "sluice")
@@ -207,11 +203,7 @@ func countHealthChecksBeside(t *testing.T, release int, released string) {
 
 	c.awaitCounts(current, "", 130)
 	c.awaitCounts(old, "", 130)
-	withoutChecks := 5 + 5
-	if release == releases.V05 {
-		withoutChecks += 60
-	}
-	c.awaitCounts(current, "&health_checks=false", withoutChecks)
+	c.awaitCounts(current, "&health_checks=false", 5+5)
 	if n := c.lines(current, "&health_checks=false"); n != 10 {
 		t.Errorf("%d lines without health checks, want 10", n)
 	}

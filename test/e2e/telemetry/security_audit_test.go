@@ -15,7 +15,6 @@ import (
 	"sluice/node/admin"
 	"sluice/test/internal/cli"
 	"sluice/test/internal/gateways"
-	"sluice/test/internal/releases"
 )
 
 const (
@@ -159,13 +158,10 @@ func TestAuditLinesSayWhoChangedWhat(t *testing.T) {
 	}
 }
 
-// One of the nodes is a released one. A node of 0.6.0 writes no changes to its security log.
+// One of the nodes is a released one.
 func TestAChangeIsInOneSecurityLogWhileTheDatabaseIsDown(t *testing.T) {
 	t.Parallel()
-	releases.Beside(t, releases.V06, logAChangeBeside)
-}
-
-func logAChangeBeside(t *testing.T, _ int, released string) {
+	released := testkit.Released(t, testkit.LastRelease)
 	config := strings.Replace(auditedConfig, "node: {", `node: {name: "{{.Name}}", `, 1) + `
 cluster: {bind: "{{.Gossip}}", join: [{{.Peers}}], secret: "{{.Secret}}"}
 store: {url: "postgres://sluice@{{.Database}}/sluice"}

@@ -10,12 +10,13 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/must"
 	"sluice/internal/testkit"
 )
 
 // copyReleasedData copies the folder of a release from test/testdata, and changes the times in the copy at which
-// quotas, credits and corrections would end. It overwrites bytes in place, so that the formats remain those of the
-// release, and the result does not depend on the date.
+// the ban, quotas, credits and corrections would end. It overwrites bytes in place, so that the formats remain those
+// of the release, and the result does not depend on the date.
 func copyReleasedData(t *testing.T, commit string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
@@ -31,6 +32,7 @@ func copyReleasedData(t *testing.T, commit string) (dir string) {
 		head[bootAt] = '-'
 		binary.LittleEndian.PutUint32(frame[4:], checksum(head))
 	})
+	prolongBan(t, dir)
 	// Credits and corrections end a year after a release. They now end in the 2090s.
 	for _, name := range []string{"data/sluice.db", "data/policies.json"} {
 		patchFile(t, dir, name, func(b []byte) { copy(b, endOfBooking.ReplaceAll(b, []byte(`"until":"209$1`))) })
@@ -41,9 +43,14 @@ func copyReleasedData(t *testing.T, commit string) (dir string) {
 // endOfBooking matches the year of an end, also in the audit log.
 var endOfBooking = regexp.MustCompile(`"until":"20\d(\d-)`)
 
-// prolongBan changes the end of a ban in a copy of released data.
-func prolongBan(t *testing.T, dir string, from, to time.Time) {
+// endOfBan matches the end of the only ban, in the audit log.
+var endOfBan = regexp.MustCompile(`203\.0\.113\.7.{0,200}?"until":"([^"]+)"`)
+
+// prolongBan makes the ban in a copy of released data end 70 years later.
+func prolongBan(t *testing.T, dir string) {
 	t.Helper()
+	from := must.Get(time.Parse(time.RFC3339, endOfBan.FindStringSubmatch(readFile(t, dir, "data/sluice.db"))[1]))
+	to := from.AddDate(70, 0, 0)
 	encode := func(at time.Time) []byte { return binary.AppendUvarint(nil, uint64(at.UnixMilli())) }
 	patchFile(t, dir, "data/facts.snap", func(b []byte) {
 		body := b[:len(b)-4]
@@ -65,4 +72,13 @@ func patchFile(t *testing.T, dir, name string, patch func([]byte)) {
 	if err := os.WriteFile(path, b, 0o600); err != nil {
 		t.Fatal(err)
 	}
+}
+
+func readFile(t *testing.T, dir, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(dir, name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
 }

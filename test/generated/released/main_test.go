@@ -1,4 +1,4 @@
-// Package released tests that scripts and data of each release keep working.
+// Package released tests that scripts of the last release, and data of each release, keep working.
 package released
 
 import (

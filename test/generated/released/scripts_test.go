@@ -2,6 +2,7 @@ package released
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -20,51 +21,26 @@ import (
 	"sluice/test/internal/releases"
 )
 
-// TestReleasedScriptsKeepWorking plays generated scripts with a release and with this version. Exit codes, statuses,
-// JSON and the state after each step must be the same, but for added members and the listed corrections.
+// TestReleasedScriptsKeepWorking plays generated scripts with the last release and with this version. Exit codes,
+// statuses, JSON and the state after each step must be the same, but for added members.
 func TestReleasedScriptsKeepWorking(t *testing.T) {
 	t.Parallel()
-	commits := long.Size([]string{testkit.LastRelease}, testkit.Releases)
-	for _, commit := range commits {
-		testkit.Released(t, commit)
-	}
-	tally := map[string]int{}
+	released := testkit.Released(t, testkit.LastRelease)
 	for seed := range long.Seeds(t, long.Plan{First: 1, Count: 6, Share: 0.6}) {
-		commit := commits[seed%uint64(len(commits))]
-		t.Run(fmt.Sprintf("%s,seed=%d", commit, seed), func(t *testing.T) {
-			compareScript(t, slices.Index(testkit.Releases, commit), seed, tally)
-		})
-	}
-	for _, what := range slices.Sorted(maps.Keys(tally)) {
-		t.Logf("%5d %s", tally[what], what)
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { compareScript(t, released, seed) })
 	}
 }
 
-// compareScript plays one script until the states of the two gateways differ, and counts its steps by their result.
-func compareScript(t *testing.T, release int, seed uint64, tally map[string]int) {
-	then := startScripted(t, testkit.Released(t, testkit.Releases[release]), release)
-	now := startScripted(t, testkit.Sluice(t), release)
-	before := now.state()
+// compareScript plays one script until the two gateways differ.
+func compareScript(t *testing.T, released string, seed uint64) {
+	then, now := startScripted(t, released), startScripted(t, testkit.Sluice(t))
 	var played []string
-	for _, step := range generateScript(seed, release) {
+	for _, step := range generateScript(seed) {
 		played = append(played, step.String())
-		d := &difference{step: step, before: before, then: then.play(step), now: now.play(step), changed: now.state()}
-		d.known, d.isName = before.knows(step.tenant)
-		before = d.changed
-		ofState := then.state().differs(d.changed)
-		ofResult := d.then.differs(d.now)
-		if ofState == "" && ofResult == "" {
-			tally["steps with the same result"]++
-			continue
-		}
-		if c := correctionOf(release, d); c != nil {
-			tally["corrected: "+c.wrong]++
-		} else {
-			t.Errorf("no correction explains: %s\n%s %s\nthen: %s\nnow: %s\nafter:\n%s",
-				step, ofResult, ofState, d.then.messages, d.now.messages, strings.Join(played, "\n"))
-		}
-		if ofState != "" {
-			return
+		was, is := then.play(step), now.play(step)
+		if difference := cmp.Or(was.differs(is), then.state().differs(now.state())); difference != "" {
+			t.Fatalf("%s: %s\nthen: %s\nnow: %s\nafter:\n%s",
+				step, difference, was.messages, is.messages, strings.Join(played, "\n"))
 		}
 	}
 }
@@ -79,10 +55,10 @@ auth: {api_keys: {}}
 tiers:
   standard: {requests: 1000, per: 1h}
   premium: {requests: 5000, per: 1h}
-  monthly: {requests: 10000, per: {{if .Calendar}}month{{else}}30d{{end}}}
+  monthly: {requests: 10000, per: month}
 limits: {default_tier: standard}
 services: {app: {upstreams: ["{{.Upstream}}"]}}
-routes: [{path: /*, service: app{{if .Costs}}, limit: {budget: 1000000, cost: {from: "header:X-Cost"}}{{end}}}]
+routes: [{path: /*, service: app, limit: {budget: 1000000, cost: {from: "header:X-Cost"}}}]
 waf: {mode: off}
 `
 	costOfRequest = 1234
@@ -97,13 +73,12 @@ type scripted struct {
 	metered int            // their number
 }
 
-func startScripted(t *testing.T, binary string, release int) *scripted {
+func startScripted(t *testing.T, binary string) *scripted {
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("X-Cost", fmt.Sprint(costOfRequest))
 	}))
 	t.Cleanup(up.Close)
-	vars := map[string]any{"Upstream": up.URL, "Calendar": release >= releases.V02, "Costs": release >= releases.V03}
-	g := testkit.StartGatewayWith(t, testkit.Command{Path: binary}, scriptConfig, vars)
+	g := testkit.StartGatewayWith(t, testkit.Command{Path: binary}, scriptConfig, map[string]any{"Upstream": up.URL})
 	s := &scripted{Gateway: g, t: t, binary: binary}
 	for _, id := range slices.Sorted(maps.Keys(scriptTenants)) {
 		s.call("PUT", "tenants/"+id, scriptTenants[id]).Want(http.StatusCreated)
@@ -124,7 +99,6 @@ type scriptResult struct {
 	code     int // exit code or status
 	json     any // nil after a failure
 	messages string
-	sentCost any // of all metered requests, as the service has stated it
 }
 
 func (r scriptResult) ok() bool { return r.code == 0 || r.code/100 == 2 }
@@ -150,10 +124,7 @@ func (s *scripted) play(step scriptStep) (r scriptResult) {
 		return s.sendMetered()
 	} else {
 		args, input := step.command()
-		if args[0] != "apply" && !step.has("tenant delete") { // the first releases have no JSON for these
-			args = append(args, "-o", "json")
-		}
-		output, r.messages, r.code = s.run(input, args...)
+		output, r.messages, r.code = s.run(input, append(args, "-o", "json")...)
 	}
 	if r.ok() && json.Unmarshal(output, &r.json) == nil {
 		removeVolatile(r.json)
@@ -193,7 +164,7 @@ func (s *scripted) sendMetered() scriptResult {
 		s.call("GET", "usage/report?tenant=payer&from=2026-01-01", "").Want(http.StatusOK).JSON(&report)
 		return report.Total.Requests >= s.metered
 	})
-	return scriptResult{json: report.Total.Cost["units"], sentCost: float64(s.metered * costOfRequest)}
+	return scriptResult{json: report.Total.Cost["units"]}
 }
 
 // removeVolatile removes the members that differ between two runs of one version. Of usage it keeps nothing, because
@@ -203,9 +174,6 @@ func removeVolatile(value any) {
 	case map[string]any:
 		if v["tenant"] != nil { // a key or a bypass, whose id is random
 			delete(v, "id")
-		}
-		if v["window"] == "sliding" { // the default, which later versions write out
-			delete(v, "window")
 		}
 		if reason, ok := v["state_reason"].(string); ok { // the two gateways may have begun a ban in different seconds
 			v["state_reason"] = timeInText.ReplaceAllString(reason, "TIME")
@@ -236,7 +204,7 @@ var timeInText = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:]+Z`)
 type scriptState map[string]any
 
 func (s *scripted) state() scriptState {
-	output, messages, code := s.run("", "export")
+	output, messages, code := s.run("", "config", "export")
 	state := map[string]any{}
 	if err := yaml.Unmarshal(output, &state); err != nil || code != 0 {
 		s.t.Fatalf("export: exit code %d, %v: %s", code, err, messages)
@@ -253,20 +221,6 @@ func (s *scripted) state() scriptState {
 func (s scriptState) tenants() map[string]any {
 	tenants, _ := s["tenants"].(map[string]any)
 	return tenants
-}
-
-// knows reports whether a text is the id of a tenant with settings or keys, and whether it is a tenant's name.
-func (s scriptState) knows(text string) (isID, isName bool) {
-	for id, settings := range s.tenants() {
-		members, _ := settings.(map[string]any)
-		name, _ := members["name"].(string)
-		isID = isID || id == text
-		isName = isName || strings.EqualFold(name, text)
-	}
-	for _, key := range s["keys"].([]any) {
-		isID = isID || key.(map[string]any)["tenant"] == text
-	}
-	return isID, isName
 }
 
 // differs describes the first difference from the state of this version, or returns "".

@@ -6,8 +6,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-
-	"sluice/test/internal/releases"
 )
 
 // scriptLine is a line that a script may have. In its text, WHO stands for a tenant and N for a number. It is a command,
@@ -15,33 +13,28 @@ import (
 type scriptLine struct {
 	text     string
 	optional []string // groups of flags, each present or absent
-	since    int      // the first release that has it
-	urgent   bool     // it may select a tenant by its name
-	reads    bool
-	grants   bool // a key or a client
 }
 
 var scriptLines = []scriptLine{
 	{text: "tenant set WHO --notes n", optional: []string{"--tier premium", "--requests N", "--dry-run"}},
 	{text: "tenant set WHO --requests N", optional: []string{"--per 1m"}},
-	{text: "tenant set WHO --tier monthly", since: releases.V02},
-	{text: "tenant set WHO --billing-id cus_N", since: releases.V03},
-	{text: "tenant set WHO --add-client cN", since: releases.V04, grants: true, optional: []string{"--create"}},
+	{text: "tenant set WHO --tier monthly"},
+	{text: "tenant set WHO --billing-id cus_N"},
+	{text: "tenant set WHO --add-client cN", optional: []string{"--create"}},
 	{text: "tenant raise WHO --requests N --for 2h --reason r", optional: []string{"--per 1h"}},
-	{text: "tenant suspend WHO --reason r", urgent: true},
-	{text: "tenant suspend WHO --reason r --create", since: releases.V04},
-	{text: "tenant resume WHO", urgent: true},
+	{text: "tenant suspend WHO --reason r"},
+	{text: "tenant suspend WHO --reason r --create"},
+	{text: "tenant resume WHO"},
 	{text: "tenant delete WHO"},
-	{text: "tenant get WHO", reads: true},
-	{text: "tenant usage WHO", reads: true},
-	{text: "tenant list", reads: true},
+	{text: "tenant get WHO"},
+	{text: "tenant list"},
 	{text: "tier set premium --requests N", optional: []string{"--per 1h"}},
-	{text: "key create --tenant WHO --name kN", grants: true, optional: []string{"--requests N", "--permission read"}},
-	{text: "key list --tenant WHO", reads: true},
-	{text: "ban add tenant=WHO --for 1h --reason r", urgent: true},
-	{text: "allow add tenant=WHO --for 1h --reason r"},
-	{text: "bypass on --tenant WHO --for 1h --reason r"},
-	{text: "session end --tenant WHO --reason r", since: releases.V03, urgent: true},
+	{text: "key create --tenant WHO --name kN", optional: []string{"--requests N", "--permission read"}},
+	{text: "key list --tenant WHO"},
+	{text: "ban create tenant=WHO --for 1h --reason r"},
+	{text: "ban exception create tenant=WHO --for 1h --reason r"},
+	{text: "tenant bypass create --tenant WHO --for 1h --reason r"},
+	{text: "tenant session delete --tenant WHO --reason r"},
 	{text: `apply tenants: {"WHO": {notes: nN}}`},
 	{text: `apply tenants: {"WHO": {limit: {requests: N}}}`, optional: []string{"--prune"}},
 	{text: `PUT tenants/WHO {"notes": "nN"}`},
@@ -50,10 +43,10 @@ var scriptLines = []scriptLine{
 	{text: `GET tenants/WHO`},
 	{text: `GET tenants/WHO/usage`},
 	{text: `GET keys?tenant=WHO`},
-	{text: `POST tenants/WHO/suspend {"reason": "r"}`, urgent: true},
-	{text: `POST keys {"tenant": "WHO", "name": "kN"}`, grants: true},
-	{text: `POST keys {"tenant": "org_1", "name": "kN", "key": "NULL"}`, since: releases.V04},
-	{text: meteredRequests, since: releases.V03},
+	{text: `POST tenants/WHO/suspend {"reason": "r"}`},
+	{text: `POST keys {"tenant": "WHO", "name": "kN"}`},
+	{text: `POST keys {"tenant": "org_1", "name": "kN", "key": "NULL"}`},
+	{text: meteredRequests},
 }
 
 // meteredRequests is a line that sends requests with a measured cost, and reads the usage report.
@@ -64,7 +57,7 @@ var scriptTenants = map[string]string{
 	"org_1": `{"name": "Globex", "tier": "premium"}`, "org_2": `{"name": "Acme Inc"}`, "initech": `{"tier": "monthly"}`,
 }
 
-// Texts for WHO. The unusual ones come in the second half of a script, because a corrected result usually ends it.
+// Texts for WHO. The unusual ones come in the second half of a script.
 var (
 	usualTenants   = []string{"org_1", "org_2", "initech"}
 	unusualTenants = []string{"globex", "Globex", "Acme Inc", "initec", "INITECH", "hooli"}
@@ -78,7 +71,7 @@ type scriptStep struct {
 	flags  []string
 }
 
-func generateScript(seed uint64, release int) (script []scriptStep) {
+func generateScript(seed uint64) (script []scriptStep) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	pick := func(texts []string) string { return texts[random.IntN(len(texts))] }
 	const steps = 20
@@ -93,9 +86,7 @@ func generateScript(seed uint64, release int) (script []scriptStep) {
 				s.flags = append(s.flags, strings.Fields(group)...)
 			}
 		}
-		if s.since <= release {
-			script = append(script, s)
-		}
+		script = append(script, s)
 	}
 	return script
 }
@@ -119,12 +110,10 @@ func (s scriptStep) call() (method, path, body string, isCall bool) {
 func (s scriptStep) command() (args []string, input string) {
 	words := strings.Fields(s.text)
 	if file, isApply := strings.CutPrefix(s.text, "apply "); isApply {
-		words, input = []string{"apply", "-"}, s.fill(file, s.tenant)
+		words, input = []string{"config", "apply", "-f", "-"}, s.fill(file, s.tenant)
 	}
 	for _, word := range slices.Concat(words, s.flags) {
 		args = append(args, s.fill(word, s.tenant))
 	}
 	return args, input
 }
-
-func (s scriptStep) has(part string) bool { return strings.Contains(s.String(), part) }

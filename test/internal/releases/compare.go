@@ -1,3 +1,4 @@
+// Package releases compares what two versions report.
 package releases
 
 import (

@@ -22,7 +22,6 @@ import (
 	"sluice/test/internal/catest"
 	"sluice/test/internal/drill"
 	"sluice/test/internal/gateways"
-	"sluice/test/internal/releases"
 )
 
 // steadyClients request one name from a node all the time.
@@ -158,14 +157,11 @@ func TestCertificatesByACME(t *testing.T) {
 }
 
 // TestANewNodeGetsTheCertificates starts a node without data, as Kubernetes does. It must order no certificates, because
-// authorities issue only a few for the same name in a week. The only other node has a released version without ACME,
+// authorities issue only a few for the same name in a week. The only other node has the last release and no ACME,
 // and must carry the entries.
 func TestANewNodeGetsTheCertificates(t *testing.T) {
 	t.Parallel()
-	releases.Beside(t, releases.V01, newNodeGetsTheCertificates)
-}
-
-func newNodeGetsTheCertificates(t *testing.T, _ int, released string) {
+	released := testkit.Released(t, testkit.LastRelease)
 	c := catest.NewCluster(t, 90*86400, true)
 	old, first, second := c.Nodes[0], c.Nodes[1], c.Nodes[2]
 	old.Command.Path = released

@@ -44,14 +44,14 @@ var onePolicyOfEachKind = [][]string{
 	{"tenant", "set", "acme", "--tier", "gold", "--name", "Acme & Söhne"},
 	{"tenant", "raise", "acme", "--requests", "900000", "--for", "2h", "--reason", "launch"},
 	{"tenant", "suspend", "umbrella", "--reason", "invoice 4711 is unpaid"},
-	{"ban", "add", "203.0.113.7", "--for", "1h", "--reason", "scanner"},
-	{"allow", "add", "198.51.100.7", "--for", "1h", "--reason", "partner"},
-	{"address-list", "set", "scanners", "--deny", "192.0.2.0/24,2001:db8::/32", "--reason", "feed"},
-	{"rule", "set", "notes", "--route", "all", "--rule", "942100", "--argument", "json.note", "--reason", "a forum"},
-	{"alert-rule", "set", "traffic_low", "off", "--reason", "nobody comes at night"},
-	{"alerts", "silence", "--rule", "p99", "--for", "2h", "--reason", "reindexing"},
-	{"bypass", "on", "--tenant", "globex", "--for", "1h", "--reason", "incident"},
-	{"capture", "start", "acme-500s", "--tenant", "acme", "--status", "5xx", "--for", "15m", "--reason", "ticket"},
+	{"ban", "create", "203.0.113.7", "--for", "1h", "--reason", "scanner"},
+	{"ban", "exception", "create", "198.51.100.7", "--for", "1h", "--reason", "partner"},
+	{"ban", "address-list", "set", "scanners", "--deny", "192.0.2.0/24,2001:db8::/32", "--reason", "feed"},
+	{"waf", "rule", "set", "notes", "--route", "all", "--rule", "942100", "--argument", "json.note", "--reason", "a forum"},
+	{"alert", "rule", "set", "traffic_low", "off", "--reason", "nobody comes at night"},
+	{"alert", "silence", "create", "--rule", "p99", "--for", "2h", "--reason", "reindexing"},
+	{"tenant", "bypass", "create", "--tenant", "globex", "--for", "1h", "--reason", "incident"},
+	{"logs", "capture", "create", "acme-500s", "--tenant", "acme", "--status", "5xx", "--for", "15m", "--reason", "ticket"},
 }
 
 // policyCollections are the collections of the admin API that have these policies.
@@ -63,10 +63,7 @@ var policyCollections = []string{"tiers", "tenants", "keys", "bans", "allowances
 // stay.
 func TestUpgradeFromTheReleasedVersion(t *testing.T) {
 	t.Parallel()
-	releases.Beside(t, releases.V01, upgradeFrom)
-}
-
-func upgradeFrom(t *testing.T, _ int, old string) {
+	old := testkit.Released(t, testkit.LastRelease)
 	for _, name := range []string{"alone", "redis"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -100,7 +97,6 @@ func upgradeFrom(t *testing.T, _ int, old string) {
 			}
 			command("tenant", "set", "small", "--tier", "small")
 			calm := releasedClient{addr: g.URL, key: key("acme")}
-			calm.older.Store(true)
 			greedy := releasedClient{addr: g.URL, key: key("small")}
 			testkit.Await(t, "the keys are known", func() bool { return calm.ask(t) == 200 && greedy.ask(t) == 200 })
 			before := releases.ReadCollections(t, g, token, policyCollections...)
@@ -126,24 +122,20 @@ func upgradeFrom(t *testing.T, _ int, old string) {
 				answered := calm.admitted.Load()
 				testkit.Await(t, "clients are answered", func() bool { return calm.admitted.Load() > answered+20 })
 				testkit.CopyProgram(t, version, binary)
-				if version == old { // refuses requests until Redis has answered
-					calm.older.Store(true)
-				}
 				gateways.Upgrade(t, g)
-				calm.older.Store(version == old)
-				gateways.AwaitOneProcess(t, g) // the first release closes a connection that its admin listener accepts while it ends
+				gateways.AwaitOneProcess(t, g)
 				releases.WantAll(t, before, releases.ReadCollections(t, g, token, policyCollections...))
 				if t.Failed() {
 					t.Fatalf("upgrade %d", i+1)
 				}
 			}
-			refused := greedy.refused.Load() // also by the released version, until Redis had answered
+			refused := greedy.refused.Load()
 			testkit.Await(t, "the small quota is used up", func() bool { return greedy.refused.Load() > refused+20 })
 			end()
 			t.Logf("%d admitted below the quota, %d refused", calm.admitted.Load(), calm.refused.Load())
 			if redisWasLate(g.Process) {
 				t.Log("Redis was late, so refusals are not checked: the machine is too busy")
-			} else if n := calm.wronglyRefused.Load(); n > 0 {
+			} else if n := calm.refused.Load(); n > 0 {
 				t.Errorf("%d refused below the quota", n)
 			}
 
@@ -172,8 +164,6 @@ func redisWasLate(p *testkit.Process) bool {
 type releasedClient struct {
 	addr, key         string
 	admitted, refused atomic.Int64
-	wronglyRefused    atomic.Int64 // refused by this version
-	older             atomic.Bool  // the released version answers, or will soon
 }
 
 func (c *releasedClient) ask(t *testing.T) (status int) {
@@ -187,9 +177,6 @@ func (c *releasedClient) ask(t *testing.T) (status int) {
 		c.admitted.Add(1)
 	case r.Status == http.StatusTooManyRequests, r.Status == http.StatusServiceUnavailable: // 503: no authority answered
 		c.refused.Add(1)
-		if !c.older.Load() {
-			c.wronglyRefused.Add(1)
-		}
 	}
 	return r.Status
 }
@@ -198,10 +185,7 @@ func (c *releasedClient) ask(t *testing.T) (status int) {
 // both versions share quotas for a while.
 func TestUpgradeOfAClusterFromTheReleasedVersion(t *testing.T) {
 	t.Parallel()
-	releases.Beside(t, releases.V01, upgradeAClusterFrom)
-}
-
-func upgradeAClusterFrom(t *testing.T, _ int, released string) {
+	released := testkit.Released(t, testkit.LastRelease)
 	for _, redis := range []bool{false, true} {
 		t.Run(fmt.Sprintf("redis=%v", redis), func(t *testing.T) {
 			t.Parallel()
@@ -220,7 +204,7 @@ func upgradeAClusterFrom(t *testing.T, _ int, released string) {
 			for round, version := range []string{testkit.Sluice(t), released} {
 				testkit.CopyProgram(t, version, binary)
 				for i, m := range f.Nodes {
-					if out, code := cli.Combined(t, "upgrade", "-c", m.Config); code != 0 {
+					if out, code := cli.Combined(t, "reload", "--upgrade", "-c", m.Config); code != 0 {
 						t.Fatalf("exit %d: %s", code, out)
 					}
 					l.AwaitAdmissions(t, 10) // from nodes of both versions
@@ -229,7 +213,7 @@ func upgradeAClusterFrom(t *testing.T, _ int, released string) {
 					}
 					// Nodes of the other version get the policies of this one.
 					address := fmt.Sprintf("203.0.113.%d", round+1)
-					spreads(t, f, address, "ban", "add", address, "--for", "1h", "--reason", "scanner")
+					spreads(t, f, address, "ban", "create", address, "--for", "1h", "--reason", "scanner")
 					if redis { // this cluster also shares a database
 						tier := fmt.Sprintf("tier-%d", round+1)
 						spreads(t, f, tier, "tier", "set", tier, "--requests", "7", "--per", "1h")
@@ -254,7 +238,7 @@ func upgradeAClusterFrom(t *testing.T, _ int, released string) {
 				case a.Tenant != 1:
 				case a.Status == http.StatusOK:
 					admitted++
-				case a.To-a.From >= tokenWait: // the machine paused, or the released version took over
+				case a.To-a.From >= tokenWait: // the machine paused
 					late++
 				default:
 					t.Errorf("%s refused a tenant far below its quota, at %v, after %v", a.Node.Name, a.From, a.To-a.From)

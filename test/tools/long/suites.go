@@ -22,20 +22,20 @@ type step struct {
 
 // Targets of make that several suites need.
 const (
-	prebuilt      = "prebuilt" // the binary, the releases that every run uses, and the tools of the tests
+	prebuilt      = "prebuilt" // the binary, the last release, and the tools of the tests
 	olderReleases = "older-releases"
 )
 
 // suites are in the order of the nightly run. Those with bounds on time come first, before any has left work behind.
 var suites = []suite{{
-	name: "timed", minutes: 1, needs: []string{prebuilt, olderReleases},
+	name: "timed", minutes: 1, needs: []string{prebuilt},
 	about: "The bounds on time of test/timed, with five upgrades under load for each minute.",
 	steps: []step{
 		{dir: "test/timed/limits"}, {dir: "test/timed/upgrade"}, {dir: "test/timed/node"}, {dir: "test/timed/cluster"},
 		{dir: "test/timed/proxy"},
 	},
 }, {
-	name: "drills", minutes: 3, needs: []string{prebuilt, olderReleases},
+	name: "drills", minutes: 3, needs: []string{prebuilt},
 	about: "Faults in clusters of real processes. MINUTES=40 plays all. It needs root.",
 	steps: []step{{dir: "test/drills"}, {dir: "loadtest/limits", run: "SeededBugs"}},
 }, {
@@ -85,14 +85,11 @@ var suites = []suite{{
 	about: "sluice forwards and balances requests as nginx or HAProxy does.",
 	steps: []step{{dir: "test/generated/differ"}},
 }, {
-	name: "released", minutes: 1, needs: []string{prebuilt, olderReleases},
-	about: "Scripts, data and nodes of each release work with this version.",
+	name: "released", minutes: 1, needs: []string{prebuilt},
+	about: "Scripts of the last release and data of each release work, and a real node of 0.10.0 is refused.",
 	steps: []step{
 		{dir: "test/generated/released"},
-		{dir: "test/e2e/auth", run: "Release"},
-		{dir: "test/e2e/billing", run: "Release"},
-		{dir: "test/e2e/proxy", run: "Release"},
-		{dir: "test/e2e/telemetry", run: "AChangeIsInOneSecurityLog"},
+		{dir: "test/e2e/upgrade", run: "TooOld"},
 	},
 }, {
 	name: "sim", minutes: 1,
@@ -107,7 +104,7 @@ var suites = []suite{{
 	},
 }, {
 	name: "lives", minutes: 2, needs: []string{prebuilt, olderReleases},
-	about: "They also hold with real processes, and through upgrades from releases and back.",
+	about: "They also hold with real processes, and through upgrades and restarts from releases.",
 	steps: []step{{dir: "loadtest/limits/life"}},
 }, {
 	name: "ledger", minutes: 1, needs: []string{prebuilt},
@@ -204,7 +201,7 @@ var suites = []suite{{
 	about: "Gitea, LiteLLM, MLflow and Prefect work behind the file of sluice init, and the production example.",
 	steps: []step{{dir: "test/external/apps"}},
 }, {
-	name: "systemd", needs: []string{prebuilt, olderReleases},
+	name: "systemd", needs: []string{prebuilt},
 	about: "Stops, upgrades and crashes under the real systemd. It needs root and cgroup v2.",
 	steps: []step{{dir: "test/external/systemd"}},
 }, {
@@ -231,7 +228,7 @@ var suites = []suite{{
 	about: "Every sequence of three operations in the simulation. It ends when all are played.",
 	steps: []step{{dir: "loadtest/sim", run: "^TestTriples$"}},
 }, {
-	name: "upgrade-test", byName: true, minutes: 10, needs: []string{prebuilt, olderReleases},
+	name: "upgrade-test", byName: true, minutes: 10, needs: []string{prebuilt},
 	about: "All tests of upgrades, with five under load for each minute.",
 	steps: []step{{dir: "test/timed/upgrade"}, {dir: "test/e2e/upgrade"}},
 }}

@@ -31,7 +31,7 @@ func (s suite) selects(test function) bool {
 }
 
 // hasLongForm matches the calls with which a test does more in a long run.
-var hasLongForm = regexp.MustCompile(`^(long\.(Only|On|Size|Seed|Seeds|SharedSeeds|Shuffled|Sample)|releases\.Beside|growth\.Check)\b`)
+var hasLongForm = regexp.MustCompile(`^(long\.(Only|On|Size|Seed|Seeds|SharedSeeds|Shuffled|Sample)|growth\.Check)\b`)
 
 // calls returns the calls in the body of a function, as text.
 func (f function) calls() (calls []string) {
