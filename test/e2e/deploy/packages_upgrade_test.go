@@ -1,9 +1,13 @@
 package deploy
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"sluice/internal/must"
+	"sluice/internal/testkit"
 	"sluice/test/internal/container"
 )
 
@@ -66,6 +70,59 @@ func TestAPackagesUpgradeFailsIfTheServiceWouldNotStart(t *testing.T) {
 			m.run("sh", "-ec", startable+"systemctl stop sluice")
 			if out := m.run("sh", "-c", c.install); strings.Contains(out, "failed") {
 				t.Errorf("with a file that a start accepts, the upgrade says %s", out)
+			}
+		})
+	}
+}
+
+// startWithAdmin starts the service with a file that the last release accepts, too.
+const startWithAdmin = `
+	cat >/etc/sluice/sluice.yaml <<'END'
+node: {data_dir: /var/lib/sluice}
+admin: {address: "127.0.0.1:9090", token: token-of-the-package-test-0123456789}
+routes: [{path: /*, auth: none, respond: hello}]
+END
+	systemctl stop sluice
+	systemctl start sluice
+`
+
+// TestAPackageUpgradesFromTheLastRelease also goes back to it. Each step runs scripts of both packages, and must hand
+// the running gateway over to the binary that it installs.
+func TestAPackageUpgradesFromTheLastRelease(t *testing.T) {
+	t.Parallel()
+	packages := container.Pack(t, map[string]string{"new.deb": "v1.5.0", "new.rpm": "v1.5.0"})
+	released := container.PackLastRelease(t, map[string]string{"old.deb": "v1.4.0", "old.rpm": "v1.4.0"})
+	for _, name := range []string{"old.deb", "old.rpm"} {
+		must.Do(os.Rename(filepath.Join(released, name), filepath.Join(packages, name)))
+	}
+	for format, install := range map[string]string{"deb": "dpkg --install", "rpm": "rpm --upgrade --oldpackage --nodeps"} {
+		t.Run(format, func(t *testing.T) {
+			t.Parallel()
+			m := startMachine(t, packages)
+			m.run("sh", "-ec", install+" /run/packages/old."+format+startWithAdmin)
+			m.run("sluice", "tenant", "set", "acme", "--notes", "from-before")
+			for _, step := range []struct {
+				name, says string
+				isReleased bool
+			}{
+				{"new", "serves as generation 2", false},
+				{"old", "serves as generation 3", true},
+				{"new", "serves as generation 4", false},
+			} {
+				// The shell of an operator may name another gateway.
+				out := m.run("env", "SLUICE_ADMIN=127.0.0.1:1", "sh", "-c", install+" /run/packages/"+step.name+"."+format)
+				if !strings.Contains(out, step.says) || strings.Contains(out, "failed") {
+					t.Fatalf("the %s package says %s\nwant %q", step.name, out, step.says)
+				}
+				if status := m.run("sluice", "status"); strings.Contains(status, testkit.LastRelease) != step.isReleased {
+					t.Errorf("with the %s package, the wrong version runs:\n%s", step.name, status)
+				}
+				if got := m.run("curl", "-s", "http://127.0.0.1:8080/"); got != "hello" {
+					t.Errorf("with the %s package, the gateway responds with %q", step.name, got)
+				}
+				if got := m.run("sluice", "tenant", "get", "acme"); !strings.Contains(got, "from-before") {
+					t.Errorf("with the %s package, the tenant has lost its notes:\n%s", step.name, got)
+				}
 			}
 		})
 	}

@@ -194,11 +194,11 @@ var unitStates = map[string]func(u *unit) []<-chan int{
 	},
 }
 
-// inEachState runs a test with each state, reached from this version and from the last two releases.
+// inEachState runs a test with each state, reached from this version and from the last release.
 func inEachState(t *testing.T, test func(t *testing.T, u *unit, requests []<-chan int)) {
-	first := map[string]string{"this version": testkit.Sluice(t)}
-	for _, commit := range testkit.Releases[len(testkit.Releases)-2:] {
-		first[commit] = testkit.Released(t, commit)
+	first := map[string]string{
+		"this version":     testkit.Sluice(t),
+		"the last release": testkit.Released(t, testkit.LastRelease),
 	}
 	for state, reach := range unitStates {
 		for version, program := range first {

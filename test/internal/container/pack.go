@@ -13,17 +13,39 @@ import (
 // returns the folder with the files.
 func Pack(t *testing.T, files map[string]string) (dir string) {
 	t.Helper()
+	return pack(t, testkit.Root(t), testkit.Build(t, "./test/tools/dist"), testkit.Sluice(t), files)
+}
+
+// PackLastRelease is [Pack] for the last release, with that release's own binary, unit, scripts and packer.
+func PackLastRelease(t *testing.T, files map[string]string) (dir string) {
+	t.Helper()
+	program := testkit.Released(t, testkit.LastRelease)
+	source := t.TempDir()
+	// The packer reads only licences from node_modules.
+	prepare := exec.Command("sh", "-ec", `
+		git -C "$1" archive "$2" | tar -x
+		ln -s "$1/node/admin/ui/node_modules" node/admin/ui/node_modules
+		go build -C test/tools -o "$PWD/packer" ./dist`, "sh", testkit.Root(t), testkit.LastRelease)
+	prepare.Dir = source
+	mustRun(t, prepare)
+	return pack(t, source, filepath.Join(source, "packer"), program, files)
+}
+
+func pack(t *testing.T, source, packer, program string, files map[string]string) (dir string) {
+	t.Helper()
 	dir = t.TempDir()
-	root, dist := testkit.Root(t), testkit.Build(t, "./test/tools/dist")
-	install := exec.Command(filepath.Join(root, "deploy/install.sh"), testkit.Sluice(t))
+	install := exec.Command(filepath.Join(source, "deploy/install.sh"), program)
 	install.Env = append(os.Environ(), "PREFIX=/usr", "DESTDIR="+dir+"/tree", "SOURCE_DATE_EPOCH=0")
-	if out, err := install.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	mustRun(t, install)
 	for name, version := range files {
-		if out, err := exec.Command(dist, "-source", root, "-version", version, dir+"/tree", filepath.Join(dir, name)).CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
+		mustRun(t, exec.Command(packer, "-source", source, "-version", version, dir+"/tree", filepath.Join(dir, name)))
 	}
 	return dir
+}
+
+func mustRun(t *testing.T, cmd *exec.Cmd) {
+	t.Helper()
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %v\n%s", cmd.Args, err, out)
+	}
 }
