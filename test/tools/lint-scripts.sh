@@ -1,9 +1,23 @@
 #!/usr/bin/env bash
-# Runs ShellCheck and Ruff on .ci/run and on the scripts that 0.8.0 did not have, also if they are not committed yet.
+# Runs ShellCheck and Ruff on all scripts but those listed here, also if they are not committed yet.
 # make lint runs it in the root of the checkout.
 set -euo pipefail
 
-readonly release=7d16e93
+# These scripts do not pass. Most of the Python ones are services for tests and examples, in their frameworks' own style.
+readonly unchecked=(
+  examples/cluster/up
+  examples/fastapi/app/context.py
+  examples/firewall/try
+  examples/own-login/main.py
+  examples/production/prepare
+  loadtest/faults/replica.py
+  loadtest/faults/run.sh
+  loadtest/run.sh
+  test/generated/handlers/testdata/on_{django,fastapi,flask}.py
+  test/testdata/{described,leaky,mcp/guide,models}.py
+  test/testdata/packages/systemd
+  test/testdata/released/make.sh
+)
 
 PATH=$PWD/bin/env/linters/bin:$PATH
 for linter in shellcheck ruff; do
@@ -12,12 +26,8 @@ for linter in shellcheck ruff; do
     exit 1
   fi
 done
-if ! git cat-file -e "$release^{commit}" 2>/dev/null; then
-  echo "make lint-scripts needs the history of git, back to $release: run git fetch --unshallow." >&2
-  exit 1
-fi
 
-shell=(.ci/run) python=()
+shell=() python=()
 while IFS= read -r -d '' file; do
   [[ -f $file ]] || continue
   IFS= read -r -n 100 first <"$file" || true
@@ -26,7 +36,7 @@ while IFS= read -r -d '' file; do
   elif [[ $file == *.sh || $first =~ ^#!.*[/\ ](ba|da)?sh( |$) ]]; then
     shell+=("$file")
   fi
-done < <(git diff -z --name-only --diff-filter=A "$release" && git ls-files -z --others --exclude-standard)
+done < <(git ls-files -z --cached --others --exclude-standard -- "${unchecked[@]/#/:!}")
 
 failed=0
 shellcheck "${shell[@]}" || failed=1
