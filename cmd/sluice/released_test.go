@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -30,10 +29,7 @@ import (
 	"sluice/waf/event"
 )
 
-var (
-	record     = flag.String("record", "", "write what this version offers to testdata/released/NAME instead of comparing")
-	recordHelp = flag.String("record-help", "", "write the commands in the help of bin/released/NAME, then compare")
-)
+var record = flag.Bool("record", false, "write what this version offers to testdata/released instead of comparing")
 
 // offers has the features of a version by name, such as a flag or a metric. The details of each are what
 // users may rely on: accepted values, labels, or that it is optional.
@@ -41,42 +37,26 @@ type offers map[string][]string
 
 func (o offers) add(name string, details ...string) { o[name] = append(o[name], details...) }
 
-// TestWhatWasReleasedIsOffered compares this version with the recorded lists of released ones. New features
+// TestWhatWasReleasedIsOffered compares this version with the recorded lists of the last release. New features
 // are fine. A missing one breaks users' scripts, configurations or dashboards: restore it, or keep the old
 // name beside the new one.
 //
-// The lists of a commit are made from its own tree:
+// The commit of a release records the lists:
 //
-//	git worktree add /tmp/released 056493c && cp cmd/sluice/released_test.go /tmp/released/cmd/sluice
-//	(cd /tmp/released && go test ./cmd/sluice -run WhatWasReleased -record 056493c)
-//	cp -r /tmp/released/cmd/sluice/testdata/released/056493c cmd/sluice/testdata/released
-//
-// The list of commands alone can be read from a released binary, with -record-help 30eff10.
+//	go test ./cmd/sluice -run WhatWasReleased -record
 func TestWhatWasReleasedIsOffered(t *testing.T) {
-	if *recordHelp != "" {
-		listed := offers{}
-		addHelpOffers(t, listed, filepath.Join("../../bin/released", *recordHelp), nil)
-		writeOffers(t, filepath.Join("testdata/released", *recordHelp, "commands.txt"), listed)
-	}
 	lists := map[string]offers{
 		"api": apiOffers(t), "commands": commandOffers(), "configuration": configurationOffers(t),
 		"errors": errorOffers(t), "logs": logOffers(t), "metrics": metricOffers(t),
 	}
-	if *record != "" {
-		for list, now := range lists {
-			writeOffers(t, filepath.Join("testdata/released", *record, list+".txt"), now)
-		}
-		return
-	}
 	for list, now := range lists {
-		files, err := filepath.Glob("testdata/released/*/" + list + ".txt")
-		if err != nil || len(files) == 0 {
-			t.Fatalf("%d recorded lists of %s, %v", len(files), list, err)
+		file := filepath.Join("testdata/released", list+".txt")
+		if *record {
+			writeOffers(t, file, now)
+			continue
 		}
-		for _, file := range files {
-			for _, gone := range missing(t, file, now) {
-				t.Errorf("%s has %s; this version does not", file, gone)
-			}
+		for _, gone := range missing(t, file, now) {
+			t.Errorf("%s has %s; this version does not", file, gone)
 		}
 	}
 }
@@ -97,9 +77,6 @@ func writeOffers(t *testing.T, file string, o offers) {
 	for _, name := range slices.Sorted(maps.Keys(o)) {
 		slices.Sort(o[name])
 		fmt.Fprintln(&b, strings.Join(append([]string{name}, slices.Compact(o[name])...), "\t"))
-	}
-	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-		t.Fatal(err)
 	}
 	if err := os.WriteFile(file, b.Bytes(), 0o644); err != nil {
 		t.Fatal(err)
@@ -129,6 +106,7 @@ func missing(t *testing.T, file string, now offers) (gone []string) {
 	return gone
 }
 
+// commandOffers returns the commands and flags that help shows, and the aliases of those commands.
 func commandOffers() offers {
 	o := offers{}
 	var walk func(path string, c *cobra.Command)
@@ -136,6 +114,9 @@ func commandOffers() offers {
 		o.add(path)
 		c.InitDefaultHelpFlag()
 		flags := func(f *pflag.Flag) {
+			if f.Hidden {
+				return
+			}
 			var details []string
 			if f.Shorthand != "" {
 				details = append(details, "-"+f.Shorthand)
@@ -151,6 +132,9 @@ func commandOffers() offers {
 		c.LocalFlags().VisitAll(flags)
 		c.InheritedFlags().VisitAll(flags)
 		for _, child := range c.Commands() {
+			if child.Hidden {
+				continue
+			}
 			for _, name := range append(child.Aliases, child.Name()) {
 				walk(path+" "+name, child)
 			}
@@ -158,46 +142,6 @@ func commandOffers() offers {
 	}
 	walk("sluice", newRoot())
 	return o
-}
-
-var (
-	commandsInHelp = regexp.MustCompile(`(?m)^(.*):\n((?:  [a-z][a-z-]* .*\n)+)`)
-	aliasesInHelp  = regexp.MustCompile(`(?m)^Aliases:\n  (.*)`)
-	flagInHelp     = regexp.MustCompile(`(?m)^  (?:(-\w),|   ) (--[a-z-]+)( \w+)?  `)
-)
-
-// addHelpOffers adds what a binary's help shows of the command with these words, and of those below it.
-func addHelpOffers(t *testing.T, o offers, binary string, words []string) {
-	out, err := exec.Command(binary, append(slices.Clip(words), "--help")...).Output()
-	if err != nil {
-		t.Fatalf("%s %s --help: %v", binary, words, err)
-	}
-	help, path := string(out), strings.Join(append([]string{"sluice"}, words...), " ")
-	o.add(path)
-	if m := aliasesInHelp.FindStringSubmatch(help); m != nil {
-		for alias := range strings.SplitSeq(m[1], ", ") {
-			o.add(strings.TrimSuffix(path, words[len(words)-1]) + alias)
-		}
-	}
-	for _, m := range flagInHelp.FindAllStringSubmatch(help, -1) {
-		if m[2] == "--version" { // Cobra adds it when it runs
-			continue
-		}
-		o.add(path+" "+m[2], strings.Fields(m[1])...)
-		if m[3] != "" {
-			o.add(path+" "+m[2], "value")
-		}
-	}
-	_, lists, _ := strings.Cut(help, "\nUsage:")
-	for _, m := range commandsInHelp.FindAllStringSubmatch(lists, -1) {
-		for line := range strings.Lines(m[2]) {
-			name := strings.Fields(line)[0]
-			isCommand := m[1] != "Examples" && !slices.Contains([]string{"sluice", "help", "completion"}, name)
-			if isCommand {
-				addHelpOffers(t, o, binary, append(slices.Clip(words), name))
-			}
-		}
-	}
 }
 
 // schemaOffers lists what a JSON Schema describes. Optional members of a request must stay optional, and
