@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -28,7 +27,7 @@ For entries that expire, see sluice ban and sluice ban exception.`
   sluice ban address-list set scanners --add 192.0.2.7`
 	a := view[store.AddressList]{newAPI(Group(cmd)), printAddressLists}
 	a.addListGetDelete(cmd, "address-lists", "address list")
-	cmd.AddCommand(addressListSet(a), formerListEdit(a, "add"), formerListEdit(a, "remove"))
+	cmd.AddCommand(addressListSet(a))
 	return cmd
 }
 
@@ -91,19 +90,6 @@ func editAddressList(cmd *cobra.Command, a view[store.AddressList], name string,
 	}
 	list.Networks = slices.DeleteFunc(list.Networks, func(p netip.Prefix) bool { return slices.Contains(fewer, p) })
 	return a.show(cmd, http.MethodPut, path, list, unlessChanged(list.Revision)...)
-}
-
-// formerListEdit returns the command add or remove, which are flags of set now.
-func formerListEdit(a view[store.AddressList], verb string) *cobra.Command {
-	cmd := &cobra.Command{Args: argsFrom(2, math.MaxInt, "a NAME and at least one NETWORK")}
-	addOptionalReason(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if verb == "add" {
-			return editAddressList(cmd, a, args[0], args[1:], nil)
-		}
-		return editAddressList(cmd, a, args[0], nil, args[1:])
-	}
-	return formerly(verb+" NAME NETWORK...", "ban address-list set --"+verb, cmd)
 }
 
 // parseNetworks parses networks, ranges and single addresses.

@@ -82,15 +82,6 @@ var printAlertRulesWithReasons = tableOf("RULE\tSEVERITY\tSOURCE\tCONDITION\tREA
 	return []any{r.Name, orDash(r.Severity), r.Source, r.Condition, orDash(r.Reason)}
 })
 
-// newStoredAlertRule returns the former command, whose list and get know only the rules of the database.
-func newStoredAlertRule() *cobra.Command {
-	cmd := Group(&cobra.Command{})
-	a := view[store.AlertRule]{newAPI(cmd), printStoredAlertRules}
-	a.addListGetDelete(cmd, "alert-rules", "alert rule")
-	cmd.AddCommand(alertRuleSet(a))
-	return cmd
-}
-
 func alertRuleSet(a view[store.AlertRule]) *cobra.Command {
 	cmd := &cobra.Command{Use: "set NAME CONDITION...", Short: "Set an alert rule"}
 	cmd.Args = argsFrom(2, math.MaxInt, `a NAME and a CONDITION, such as "> 5% for 2m"`)

@@ -8,31 +8,26 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/node/admin/alertapi"
 	"sluice/telemetry/alert"
 )
 
 func newAlertCommands() *cobra.Command {
-	cmd := newCommand("alert", "List and silence alerts, set their rules, and test the receivers", "alerts")
+	cmd := newCommand("alert", "List and silence alerts, set their rules, and test the receivers")
 	cmd.Long = `Every node shows the alerts of the whole cluster. To stop notifications for a while, see
 sluice alert silence.`
 	cmd.Example = "  sluice alert list\n  sluice alert test"
 	a := newAPI(Group(cmd))
-	rules := view[alertapi.Rule]{a, printAlertRules}
 	cmd.AddCommand(
 		alertsList(view[alert.View]{a, printAlerts}),
-		newSilenceOrCreate(),
+		newSilence(),
 		newAlertRule(),
 		receiverTest(a, "alerts", "Send a test to every receiver"),
-		formerly("rules", "alert rule list", rules.listing(&cobra.Command{Args: NoArgs}, "alerts/rules")),
-		formerly("silences", "alert silence list", silenceList(a)),
-		formerly("unsilence SILENCE", "alert silence delete", silenceDelete(a)),
 	)
 	return cmd
 }
 
 func alertsList(a view[alert.View]) *cobra.Command {
-	cmd := newCommand("list", "List alerts", "ls")
+	cmd := newCommand("list", "List alerts")
 	state := cmd.Flags().String("state", "", "only alerts in this state: pending, firing, recovering, resolved")
 	cmd.Flags().String("rule", "", "only alerts of this rule")
 	all := cmd.Flags().Bool("all", false, "include pending alerts and those that ended within a day")
@@ -103,8 +98,4 @@ var printAlerts = tableOf("RULE\tSEVERITY\tSTATE\tSINCE\tSUMMARY\tNEXT", func(a 
 		state += ", by " + a.Cause
 	}
 	return []any{a.Rule, a.Severity, state, relativeTime(a.Since.Local()), a.Summary, orDash(a.Command)}
-})
-
-var printAlertRules = tableOf("RULE\tSEVERITY\tFROM\tCONDITION", func(r alertapi.Rule) []any {
-	return []any{r.Name, r.Severity, r.Source, r.Condition}
 })

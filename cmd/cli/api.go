@@ -78,8 +78,8 @@ func resource(collection, id string, verb ...string) string {
 }
 
 // newCommand returns a command with the one argument that use names, or with none.
-func newCommand(use, short string, aliases ...string) *cobra.Command {
-	cmd := &cobra.Command{Use: use, Short: short, Aliases: aliases, Args: NoArgs}
+func newCommand(use, short string) *cobra.Command {
+	cmd := &cobra.Command{Use: use, Short: short, Args: NoArgs}
 	if _, what, has := strings.Cut(use, " "); has {
 		cmd.Args = exactlyOne(what)
 	}
@@ -224,9 +224,9 @@ func (v view[T]) update(cmd *cobra.Command, path string, change func(members)) e
 
 // addListGetDelete adds the commands list, get and delete for objects that are always replaced as a whole.
 func (v view[T]) addListGetDelete(cmd *cobra.Command, collection, thing string) {
-	list := v.listing(newCommand("list", "List the "+thing+"s", "ls"), collection, "query")
+	list := v.listing(newCommand("list", "List the "+thing+"s"), collection, "query")
 	list.Flags().StringP("query", "q", "", "part of the name or content")
 	get := v.getting(newCommand("get NAME", "Show one "+thing), itemIn(collection))
-	remove := newCommand("delete NAME", "Delete one "+thing+" on every node", "rm")
+	remove := newCommand("delete NAME", "Delete one "+thing+" on every node")
 	cmd.AddCommand(list, get, v.deleting(remove, itemIn(collection), saying("%s is deleted")))
 }

@@ -89,7 +89,9 @@ too. With -o json, a difference prints the changes, and an error nothing on stan
 	cmd.Flags().Bool("create", false, "accept unknown tenant ids without a question or a warning")
 	addOptionalReason(cmd)
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
-		*files = append(*files, args...) // the former spelling has no -f
+		if len(args) > 0 {
+			return Usagef("%s takes its FILE after -f, as in -f policies.yaml", cmd.CommandPath())
+		}
 		return exactlyOne("FILE, as in -f policies.yaml")(cmd, *files)
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

@@ -9,7 +9,7 @@ import (
 	"sluice/tenant/store"
 )
 
-// sluice apply removes a setting that its file omits, unless the setting is in runTimeSettings. So somebody must decide
+// sluice config apply removes a setting that its file omits, unless the setting is in runTimeSettings. So somebody must decide
 // for each new field of a tenant whether files own it.
 func TestEachSettingOfATenantIsKeptOrReplacedOnPurpose(t *testing.T) {
 	replacedByFiles := []string{"name", "tier", "limit", "limits", "routes", "notes", "clients"}

@@ -54,7 +54,7 @@ even to requests from a banned address. Rate limits still apply.`
 func newEntryList(l banCommand, table func(io.Writer, []banapi.Ban)) *cobra.Command {
 	cmd := Group(&cobra.Command{Use: l.word})
 	a := view[banapi.Ban]{newAPI(cmd), table}
-	remove := addByName(newCommand("delete TARGET", "End one "+l.word+" before it expires", "remove", "rm"))
+	remove := addByName(newCommand("delete TARGET", "End one "+l.word+" before it expires"))
 	ended := saying("The " + l.word + " for %s has ended.")
 	cmd.AddCommand(l.create(a), l.list(a), a.deleting(remove, itemIn(l.collection), ended))
 	if l.bans {
@@ -88,7 +88,7 @@ Bans made by operators stay.`
 }
 
 func (c banCommand) create(a view[banapi.Ban]) *cobra.Command {
-	cmd := newCommand("create TARGET...", "Create one "+c.word+" for each target", "add")
+	cmd := newCommand("create TARGET...", "Create one "+c.word+" for each target")
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if slices.Contains(args, "and") { // each condition would be a ban of its own
 			return Usagef("put conditions into quotes: %q", strings.Join(args, " "))
@@ -172,7 +172,7 @@ func (c banCommand) createAll(cmd *cobra.Command, a view[banapi.Ban], targets []
 }
 
 func (c banCommand) list(a view[banapi.Ban]) *cobra.Command {
-	cmd := newCommand("list", "List the "+c.word+"s in force", "ls")
+	cmd := newCommand("list", "List the "+c.word+"s in force")
 	cmd.Flags().String("kind", "",
 		"only this kind: address, country, asn, tenant, subject, key, route, path, agent, all")
 	if !c.bans {

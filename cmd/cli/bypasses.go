@@ -17,17 +17,17 @@ Requests are still counted, so the limits apply afterwards as if there had been 
   sluice tenant bypass create --all --for 15m --reason "limits misconfigured"
   sluice tenant bypass delete k3v9q2xw7d`
 	a := view[tenantapi.Bypass]{newAPI(Group(cmd)), printBypasses}
-	end := newCommand("delete BYPASS", "End a bypass", "off")
+	end := newCommand("delete BYPASS", "End a bypass")
 	cmd.AddCommand(
 		bypassCreate(a),
 		a.deleting(end, itemIn("bypasses"), saying("The bypass %s has ended, and no longer lifts any limit.")),
-		a.listing(newCommand("list", "List the bypasses in force", "ls", "status"), "bypasses"),
+		a.listing(newCommand("list", "List the bypasses in force"), "bypasses"),
 	)
 	return cmd
 }
 
 func bypassCreate(a view[tenantapi.Bypass]) *cobra.Command {
-	cmd := newCommand("create", "Start a bypass for a tenant, a route, both, or all requests", "on")
+	cmd := newCommand("create", "Start a bypass for a tenant, a route, both, or all requests")
 	f := cmd.Flags()
 	f.String("tenant", "", "for this tenant")
 	f.String("route", "", "for the route with this name")

@@ -18,17 +18,17 @@ The captured requests are in the payload log: sluice logs payload.`
   sluice logs payload -f --tenant acme
   sluice logs capture delete acme-500s`
 	a := view[logapi.Capture]{newAPI(Group(cmd)), printCaptures}
-	stop := newCommand("delete CAPTURE", "End a capture", "stop")
+	stop := newCommand("delete CAPTURE", "End a capture")
 	cmd.AddCommand(
 		captureCreate(a),
 		a.deleting(stop, itemIn("captures"), saying("The capture %s has stopped logging payloads.")),
-		a.listing(newCommand("list", "List the captures in force, including those of the file", "ls"), "captures"),
+		a.listing(newCommand("list", "List the captures in force, including those of the file"), "captures"),
 	)
 	return cmd
 }
 
 func captureCreate(a view[logapi.Capture]) *cobra.Command {
-	cmd := newCommand("create NAME", "Start a capture of requests that meet all conditions", "start")
+	cmd := newCommand("create NAME", "Start a capture of requests that meet all conditions")
 	f := cmd.Flags()
 	f.String("tenant", "", "only requests of this tenant")
 	f.String("route", "", "only requests to the route with this name or path")

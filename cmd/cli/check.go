@@ -48,7 +48,6 @@ warnings, such as that of an unprotected route with a host. The production guide
 	}
 	ConfigFlag(cmd, &path)
 	out := AddOutput(cmd)
-	out.addFormerJSONFlag(cmd)
 	f := cmd.Flags()
 	withoutSecrets := f.Bool("without-secrets", false, "for CI: check all that does not need a missing secret")
 	production := f.Bool("production", false, "also list what is missing for production, with the lines to add")

@@ -15,41 +15,12 @@ import (
 	"sluice/node/admin/clusterapi"
 )
 
-// clusterStatus is what the command prints: one node's view of the cluster, and the problems of all nodes.
-type clusterStatus struct {
-	clusterapi.Status
-	Troubles []trouble `json:"troubles,omitempty"`
-}
-
 func newCluster(database *cobra.Command) *cobra.Command {
 	cmd := Group(newCommand("cluster", "Change the gossip key, move to a shared database, recover from a loss"))
 	cmd.Long = "For the state of the nodes, see sluice status --verbose."
 	newAPI(cmd) // the flags may stand before the subcommand
 	keepFlagsLocal(cmd)
-	cmd.AddCommand(
-		newKeyring(), newQuota(), database, newLoss(), newLostChange(), newPolicyCopy(),
-		formerly("status", "status --verbose", clusterReport(printStatus)),
-		formerly("members", "status --verbose", clusterReport(printMembers)),
-	)
-	return cmd
-}
-
-// clusterReport returns a command that prints one node's view of the cluster.
-func clusterReport(table func(io.Writer, *clusterStatus)) *cobra.Command {
-	cmd := &cobra.Command{Args: NoArgs}
-	a := oneOf(newAPI(cmd), table)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		var s clusterStatus
-		if err := a.get(cmd.Context(), "/api/v1/cluster", &s); err != nil {
-			return err
-		}
-		troubles, err := a.troubles(cmd.Context(), false)
-		if err != nil {
-			return err
-		}
-		s.Troubles = troubles
-		return a.print(cmd, s)
-	}
+	cmd.AddCommand(newKeyring(), newQuota(), database, newLoss(), newLostChange(), newPolicyCopy())
 	return cmd
 }
 
@@ -64,7 +35,7 @@ it into every node's configuration, and delete the old one.`
 		return a.show(cmd, http.MethodGet, "/api/v1/cluster/keys", nil)
 	}
 	use := newCommand("use FINGERPRINT", "Make every member encrypt with an installed key")
-	forget := newCommand("delete FINGERPRINT", "Make every member forget a key", "remove")
+	forget := newCommand("delete FINGERPRINT", "Make every member forget a key")
 	keyring.AddCommand(keyringInstall(a), keyringAction(a, use, "use"), keyringAction(a, forget, "remove"))
 	return keyring
 }
@@ -101,7 +72,7 @@ func printKeyring(w io.Writer, list *[]clusterapi.GossipKeys) {
 	}
 }
 
-func printMembers(w io.Writer, s *clusterStatus) {
+func printMembers(w io.Writer, s *clusterapi.Status) {
 	fmt.Fprintln(w, "MEMBER\tSTATE\tADDRESS\tSINCE\tVERSION\tGENERATION")
 	for _, m := range s.Members {
 		name := m.Name
@@ -112,19 +83,13 @@ func printMembers(w io.Writer, s *clusterStatus) {
 	}
 }
 
-func printStatus(w io.Writer, s *clusterStatus) {
-	printMembers(w, s)
-	printTroubles(w, s.Troubles)
-	printGossip(w, &s.Status, formerLimitsState(&s.Limits))
-}
-
-// printGossip prints the peers, the limits, whose state is given in words, and the gossip of one node.
-func printGossip(w io.Writer, s *clusterapi.Status, limitsState string) {
+// printGossip prints the peers, the limits and the gossip of one node.
+func printGossip(w io.Writer, s *clusterapi.Status) {
 	fmt.Fprintln(w, "\nPEER\tCLOCK AHEAD\tROUND TRIP")
 	for _, p := range s.Peers {
 		fmt.Fprintf(w, "%s\t%.1f ms\t%.1f ms\n", p.Name, p.SkewMS, p.RTTMS)
 	}
-	printLimits(w, &s.Limits, limitsState)
+	printLimits(w, &s.Limits)
 	fmt.Fprintf(w, "\nreplicated entries\t%d\n", s.Replicated)
 	fmt.Fprintf(w, "gossip received\t%d bytes\ngossip sent\t%d bytes\n", s.Gossip.BytesIn, s.Gossip.BytesOut)
 	for _, reason := range slices.Sorted(maps.Keys(s.Dropped)) {
@@ -149,20 +114,8 @@ func limitsState(l *clusterapi.LimitsStatus) string {
 	return fmt.Sprintf("working: quotas are counted by %s (term %d)", keeper, l.Term)
 }
 
-// formerLimitsState is limitsState in the words that scripts know from the former command.
-func formerLimitsState(l *clusterapi.LimitsStatus) string {
-	state := "grants"
-	switch {
-	case l.Fenced && l.Term != 0:
-		state = "no authority answers: this node spends its own share, or nothing in strict mode"
-	case !l.Ready:
-		state = "grants nothing at the moment"
-	}
-	return fmt.Sprintf("%s, term %d, %s", l.Authority, l.Term, state)
-}
-
-func printLimits(w io.Writer, l *clusterapi.LimitsStatus, state string) {
-	fmt.Fprintf(w, "\nlimits\t%s\n", state)
+func printLimits(w io.Writer, l *clusterapi.LimitsStatus) {
+	fmt.Fprintf(w, "\nlimits\t%s\n", limitsState(l))
 	fmt.Fprintf(w, "keys here\t%d, allocation tables %d\n", l.Keys, l.Tables)
 	fmt.Fprintf(w, "asked\t%d for tokens, %d to report; %d recalls, %d reclaims\n", l.Takes, l.Reports, l.Recalls,
 		l.Reclaims)

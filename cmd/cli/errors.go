@@ -59,10 +59,8 @@ func flagError(cmd *cobra.Command, err error) error {
 }
 
 func unknownFlag(cmd *cobra.Command, e *pflag.NotExistError) error {
-	if words := cmd.Flags().Args(); cmd.HasSubCommands() && len(words) > 0 {
-		if err := cmd.ValidateArgs(words); err != nil {
-			return err // the mistake is the subcommand, whose flag it would be
-		}
+	if err := unknownSubcommand(cmd); err != nil {
+		return err // the mistake is the subcommand, whose flag it would be
 	}
 	if letters := e.GetSpecifiedShortnames(); letters != "" {
 		return Usagef("there is no flag -%s", letters)

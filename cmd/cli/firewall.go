@@ -29,7 +29,6 @@ func newFirewall() *cobra.Command {
 		firewallTest(oneOf(a, printVerdict)),
 		firewallExclude(view[store.SecurityRule]{a, printSecurityRules}),
 		newRule(),
-		formerly("allow REQUEST_ID", "waf exclude --request", firewallAllow(a)),
 	)
 	return cmd
 }

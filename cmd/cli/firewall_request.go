@@ -20,16 +20,6 @@ func excludeForRequest(cmd *cobra.Command, a api, id string) error {
 	return v.show(cmd, http.MethodPost, resource("requests", id, "/allow"), given(cmd, "reason", "tenant-only"))
 }
 
-// firewallAllow returns the former command for excludeForRequest.
-func firewallAllow(a api) *cobra.Command {
-	cmd := &cobra.Command{Args: exactlyOne("REQUEST_ID")}
-	cmd.Flags().String("reason", "", "reason, for other operators (required without --dry-run)")
-	cmd.Flags().Bool("tenant-only", false, "only for the tenant of the request")
-	addDryRun(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error { return excludeForRequest(cmd, a, args[0]) }
-	return cmd
-}
-
 func printFalseAlarm(w io.Writer, x *firewallapi.FalseAlarm, dry bool) {
 	if len(x.Exclusions) > 0 {
 		done, whom := "excluded", "everybody"

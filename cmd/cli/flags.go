@@ -183,7 +183,6 @@ func givenLimit(cmd *cobra.Command) (members, error) {
 // addResetLimit adds the flag that removes an object's own limit.
 func addResetLimit(cmd *cobra.Command, usage string) {
 	cmd.Flags().Bool("reset-limit", false, usage)
-	addFormerFlag(cmd, "no-limit", "reset-limit")
 }
 
 // exactlyOne requires exactly one argument, which the error calls what.

@@ -19,11 +19,17 @@ Other commands: version, completion, help. "sluice COMMAND --help" has flags and
 
 var aliasesInHelp = regexp.MustCompile(`(?s)\{\{if gt \(len \.Aliases\) 0\}\}.*?\{\{end\}\}`)
 
-// shortenHelp makes help show one spelling of each command, and the overview for root.
+// shortenHelp makes help show one spelling of each command, the overview for root, and nothing for an unknown command.
 func shortenHelp(root *cobra.Command) {
 	ofCommand := aliasesInHelp.ReplaceAllString(root.UsageTemplate(), "")
 	ofCommand = strings.ReplaceAll(ofCommand, ".FlagUsages", " | flagUsages")
 	root.SetUsageTemplate("{{if .HasParent}}" + ofCommand + "{{else}}" + overview + "{{end}}")
+	help := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		if unknownSubcommand(cmd) == nil { // otherwise Run reports the error
+			help(cmd, args)
+		}
+	})
 }
 
 func init() { cobra.AddTemplateFunc("flagUsages", flagUsages) }

@@ -105,7 +105,7 @@ func keySettings(cmd *cobra.Command) (members, error) {
 }
 
 func keyCreate(a view[keyapi.Key]) *cobra.Command {
-	cmd := newCommand("create", "Create a key, and print its secret once", "add")
+	cmd := newCommand("create", "Create a key, and print its secret once")
 	tenant := cmd.Flags().String("tenant", "", "the id of the key's tenant (required)")
 	once := cmd.Flags().String("idempotency-key", "", "with the same text, a repeated command creates no new key")
 	addKeyFlags(addCreate(cmd))
@@ -146,7 +146,7 @@ func keySet(a view[keyapi.Key]) *cobra.Command {
 }
 
 func keyDelete(a api) *cobra.Command {
-	cmd := newCommand("delete KEY", "Revoke a key on every node, and the keys that it has made", "revoke")
+	cmd := newCommand("delete KEY", "Revoke a key on every node, and the keys that it has made")
 	deleteByID := a.deleting(cmd, itemIn("keys"), saying("revoked %s")).RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return deleteByID(cmd, []string{keyID(args[0])}) // a whole key must not be printed
@@ -155,7 +155,7 @@ func keyDelete(a api) *cobra.Command {
 }
 
 func keyList(a view[keyapi.Key]) *cobra.Command {
-	cmd := newCommand("list", "List the keys", "ls")
+	cmd := newCommand("list", "List the keys")
 	cmd.Flags().String("tenant", "", "only keys of this tenant")
 	cmd.Flags().StringP("query", "q", "", "part of the id or name")
 	return a.listing(cmd, "keys", "tenant", "query")

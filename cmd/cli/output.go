@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"text/tabwriter"
 	"unicode"
@@ -32,18 +31,6 @@ func AddOutput(cmd *cobra.Command, more ...string) *Output {
 	complete := cobra.FixedCompletions(o.formats(), cobra.ShellCompDirectiveNoFileComp)
 	must.Do(cmd.RegisterFlagCompletionFunc("output", complete))
 	return o
-}
-
-// addFormerJSONFlag adds --json, the former spelling of -o json.
-func (o *Output) addFormerJSONFlag(cmd *cobra.Command) {
-	cmd.Flags().BoolFunc("json", "the same as -o json", func(text string) error {
-		wanted, err := strconv.ParseBool(text)
-		if wanted {
-			o.format = "json"
-		}
-		return err
-	})
-	must.Do(cmd.Flags().MarkHidden("json"))
 }
 
 func (o *Output) formats() []string { return append([]string{"table", "json", "yaml"}, o.more...) }

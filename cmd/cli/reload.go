@@ -37,7 +37,7 @@ only on the gateway's machine: it sends HUP to the process in node.data_dir/slui
 	a := newAPI(cmd)
 	addOptionalReason(cmd)
 	upgrades := cmd.Flags().Bool("upgrade", false, "replace the process, for a new binary and for all settings")
-	addUpgradeWait(cmd)
+	cmd.Flags().Duration("wait", 3*time.Minute, "how long to wait for the upgrade, and for an earlier one to drain")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *upgrades {
 			if err := checkLocalUpgrade(cmd, a.Target); err != nil {

@@ -38,14 +38,16 @@ type Commands struct {
 	Compile func(*conf.Document) conf.Problems // finds what is wrong with a valid document
 	Offline func(*conf.Document) (Offline, error)
 
-	Demo, Serve, Drain *cobra.Command
-	Database           func() *cobra.Command // called once for each spelling
+	Demo, Serve, Drain, Database *cobra.Command
 }
 
 // Run runs the command that args name, and returns the exit code of the process.
 func Run(ctx context.Context, root *cobra.Command, args []string) int {
 	root.SetArgs(args)
 	called, err := root.ExecuteContextC(ctx)
+	if err == nil {
+		err = unknownSubcommand(called) // with --help, Cobra checks no arguments
+	}
 	_, isUsage := errors.AsType[usageError](err)
 	switch {
 	case err == nil:
@@ -83,14 +85,13 @@ func New(c Commands) *cobra.Command {
 		}
 	}
 	group("Run a gateway", c.Demo, newInit(c.Compile), newCheck(c), c.Serve, newReload(), c.Drain,
-		newConfig(c), newService(), newCluster(c.Database()))
+		newConfig(c), newService(), newCluster(c.Database))
 	group("Tenants and their limits", newTenant(), newTier(), newKey(), newUsage())
 	group("Security", newBan(), newFirewall(), newAuth())
 	group("See what happens", newStatus(), newUI(), newTop(), newLogs(), newExplain(), newAlertCommands())
 	root.AddCommand(newVersion(c.Build), newManual(), newCheckUnit(c.Compile))
-	root.AddCommand(formerCommands(c)...)
 	shortenHelp(root)
-	suggestVerbs(root)
+	addVerbs(root)
 	completeNames(root)
 	return root
 }
@@ -102,16 +103,25 @@ func Group(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// NoArgs refuses positional arguments. The error names the first one, and a similar command if there is
-// one.
+// NoArgs rejects positional arguments. The error names the first one, and the commands that it may mean.
 func NoArgs(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	hint := ""
-	cmd.SuggestionsMinimumDistance = 2
-	if meant := cmd.SuggestionsFor(args[0]); len(meant) > 0 {
-		hint = fmt.Sprintf("; did you mean %q?", cmd.CommandPath()+" "+meant[0])
+	return Usagef("%s does not know what %q means%s", cmd.CommandPath(), args[0], didYouMean(cmd, args[0]))
+}
+
+// unknownSubcommand returns the error for a word that stands in the place of a subcommand of cmd, or nil.
+func unknownSubcommand(cmd *cobra.Command) error {
+	words := cmd.Flags().Args()
+	if !cmd.HasSubCommands() || len(words) == 0 {
+		return nil
 	}
-	return Usagef("%s does not know what %q means%s", cmd.CommandPath(), args[0], hint)
+	if found, _, _ := cmd.Find(words[:1]); found != cmd {
+		return nil // in "sluice --help tenant", Cobra does not look for a subcommand
+	}
+	if err := cmd.ValidateArgs(words); err != nil {
+		return usageError{err} // Cobra's own command completion returns an error without a type
+	}
+	return nil
 }

@@ -23,7 +23,7 @@ func newRoute(c Commands) *cobra.Command {
   sluice config route match /api/items/7 --tenant acme`,
 	}
 	a := view[configapi.Route]{newAPI(Group(cmd)), printRoutes}
-	list := newCommand("list", "List the routes in order of precedence, and what they do", "ls")
+	list := newCommand("list", "List the routes in order of precedence, and what they do")
 	cmd.AddCommand(a.listingWhole(list, "routes"), routeMatch(a.api, c))
 	return cmd
 }
@@ -33,7 +33,7 @@ func routeMatch(target api, c Commands) *cobra.Command {
 	cmd.Long = `match describes a request with curl's options. URL is a URL or a path. With -o json it also says which
 conditions of the other routes the request does not meet. With --on-disk it needs no gateway, and
 knows nothing of the database.`
-	a := oneOf(target, func(w io.Writer, m *configapi.RouteMatch) { printRouteMatch(w, m, rejectedIn(cmd)) })
+	a := oneOf(target, printRouteMatch)
 	f := cmd.Flags()
 	method := f.StringP("request", "X", "", "method (default GET)")
 	headers := f.StringArrayP("header", "H", nil, "header, such as 'Name: value'; can be repeated")
@@ -104,7 +104,7 @@ func ownResponseText(a *configapi.DirectResponse) string {
 	return fmt.Sprintf("%s, %d", a.Kind, a.Status)
 }
 
-func printRouteMatch(w io.Writer, a *configapi.RouteMatch, rejected string) {
+func printRouteMatch(w io.Writer, a *configapi.RouteMatch) {
 	printField(w, "route", a.Route)
 	printField(w, "service", a.Service)
 	printField(w, "because", a.ServiceReason)
@@ -113,7 +113,7 @@ func printRouteMatch(w io.Writer, a *configapi.RouteMatch, rejected string) {
 	}
 	printField(w, "tier", a.Tier)
 	if a.Status != 0 {
-		fmt.Fprintf(w, "%s\t%d: %s\n", rejected, a.Status, a.Reason)
+		fmt.Fprintf(w, "rejected\t%d: %s\n", a.Status, a.Reason)
 	} else {
 		printField(w, "note", a.Reason)
 	}

@@ -19,7 +19,7 @@ func newService() *cobra.Command {
   sluice service drain items http://10.0.0.7:8000 --for 1h --reason "a new kernel"
   sluice service undrain k3v9q2xw7d`
 	a := view[configapi.Service]{newAPI(Group(cmd)), printServices}
-	list := newCommand("list", "List the services, and their instances as every node sees them", "ls")
+	list := newCommand("list", "List the services, and their instances as every node sees them")
 	undrain := newCommand("undrain DRAIN", "End the drain of an instance")
 	cmd.AddCommand(
 		a.listingWhole(list, "services"),

@@ -53,7 +53,7 @@ func addSessionFlags(cmd *cobra.Command) (collection func() string) {
 }
 
 func sessionList(a view[sessionapi.BrowserSession]) *cobra.Command {
-	cmd := newCommand("list", "List sessions", "ls")
+	cmd := newCommand("list", "List sessions")
 	collection := addSessionFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return a.list(cmd, withFlags("/api/v1/"+collection(), cmd, "tenant", "subject", "application"))
@@ -62,7 +62,7 @@ func sessionList(a view[sessionapi.BrowserSession]) *cobra.Command {
 }
 
 func sessionDelete(a view[sessionapi.EndedSessions]) *cobra.Command {
-	cmd := newCommand("delete [SESSION]", "End one session, or those of a tenant, a person or everybody", "end")
+	cmd := newCommand("delete [SESSION]", "End one session, or those of a tenant, a person or everybody")
 	collection := addSessionFlags(cmd)
 	all := cmd.Flags().Bool("all", false, "those of everybody")
 	one := func(args []string) string { return resource(collection(), args[0]) }

@@ -8,42 +8,17 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"sluice/telemetry/alert"
 )
 
-func newSilence() (*cobra.Command, api) {
+func newSilence() *cobra.Command {
 	cmd := newCommand("silence", "Stop notifications of some alerts for a while")
 	cmd.Long = "Receivers get no notifications of silenced alerts. sluice alert list still shows them."
 	cmd.Example = `  sluice alert silence create --rule p99 --label route=/search --for 2h --reason "reindexing"
   sluice alert silence list`
 	a := newAPI(Group(cmd))
 	cmd.AddCommand(silenceCreate(a), silenceList(a), silenceDelete(a))
-	return cmd, a
-}
-
-// newSilenceOrCreate is newSilence for the place where silence, with the flags of create, is also the former spelling
-// of create.
-func newSilenceOrCreate() *cobra.Command {
-	cmd, a := newSilence()
-	create := silenceCreate(a)
-	create.Flags().VisitAll(func(f *pflag.Flag) {
-		f.Hidden = true
-		f.Annotations = nil // the group itself requires no flag
-		cmd.Flags().AddFlag(f)
-	})
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		creates := false
-		cmd.Flags().Visit(func(f *pflag.Flag) { creates = creates || f.Hidden })
-		switch {
-		case !creates:
-			return cmd.Help()
-		case !cmd.Flags().Changed("reason"):
-			return Usagef("--reason is required")
-		}
-		return create.RunE(cmd, args)
-	}
 	return cmd
 }
 
@@ -73,7 +48,7 @@ func silenceCreate(a api) *cobra.Command {
 }
 
 func silenceList(a api) *cobra.Command {
-	cmd := newCommand("list", "List the silences in force", "ls")
+	cmd := newCommand("list", "List the silences in force")
 	return view[alert.Silence]{a, printSilences}.listing(cmd, "silences")
 }
 

@@ -64,8 +64,8 @@ func printVerboseStatus(w io.Writer, s *verboseStatus) {
 		return
 	}
 	fmt.Fprintln(w)
-	printMembers(w, &clusterStatus{Status: *s.Status})
-	printGossip(w, s.Status, limitsState(&s.Limits))
+	printMembers(w, s.Status)
+	printGossip(w, s.Status)
 }
 
 // nodes returns the state of every node of the cluster.

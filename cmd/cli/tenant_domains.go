@@ -16,26 +16,25 @@ import (
 )
 
 func tenantDomain(a api) *cobra.Command {
-	cmd := newCommand("domain", "Give tenants domains of their own, with certificates", "domains")
+	cmd := newCommand("domain", "Give tenants domains of their own, with certificates")
 	cmd.Long = `A request to a tenant's domain belongs to that tenant. sluice says which DNS record the customer must
 set, watches for it, and obtains the certificate. Each domain has a message that can be forwarded.`
 	cmd.Example = `  sluice tenant domain create acme api.acme.com
   sluice tenant domain check api.acme.com
   sluice tenant domain list --status waiting_for_dns`
 	one := oneOf(a, printDomain)
-	of := func(name, short string, aliases ...string) *cobra.Command {
-		return &cobra.Command{Use: name + " [TENANT] DOMAIN", Short: short, Aliases: aliases, Args: domainArgs}
+	of := func(name, short string) *cobra.Command {
+		return &cobra.Command{Use: name + " [TENANT] DOMAIN", Short: short, Args: domainArgs}
 	}
 	check := of("check", "Ask DNS and the CA now, and try a failed order again")
 	addOptionalReason(addByName(check))
-	remove := of("delete", "Delete a domain", "rm", "remove")
+	remove := of("delete", "Delete a domain")
 	Group(cmd).AddCommand(
 		domainCreate(one),
 		domainList(view[store.DomainReport]{a, printDomains}),
 		one.getting(of("get", "Show a domain, and what is still to do"), domainPath("")),
 		one.posting(check, domainPath("/check")),
 		a.deleting(addByName(remove), domainPath(""), saying("%s is removed")),
-		formerly("queue", "check --domains", domainQueue(a)),
 	)
 	return cmd
 }
@@ -57,7 +56,7 @@ func domainPath(verb string) pathOf {
 }
 
 func domainCreate(a view[store.DomainReport]) *cobra.Command {
-	cmd := newCommand("create TENANT DOMAIN", "Give a tenant a domain, and show the DNS record that it needs", "add")
+	cmd := newCommand("create TENANT DOMAIN", "Give a tenant a domain, and show the DNS record that it needs")
 	cmd.Args = argsFrom(2, 2, "a TENANT and a DOMAIN, such as acme api.acme.com")
 	addOptionalReason(addCreate(cmd))
 	cmd.Flags().Bool("proxied", false, "it leads here through a CDN or another proxy; do not check its addresses")
@@ -100,7 +99,7 @@ func awaitDomain(cmd *cobra.Command, a api, d store.DomainReport) error {
 }
 
 func domainList(a view[store.DomainReport]) *cobra.Command {
-	cmd := newCommand("list [TENANT]", "List the domains of a tenant, or all", "ls")
+	cmd := newCommand("list [TENANT]", "List the domains of a tenant, or all")
 	cmd.Args = optionalTenant
 	cmd.Flags().StringP("query", "q", "", "part of the name")
 	cmd.Flags().String("status", "", "only waiting_for_dns, queued, failed, active or given_up")
@@ -109,32 +108,6 @@ func domainList(a view[store.DomainReport]) *cobra.Command {
 		return a.list(cmd, withFlags(path, cmd, "query", "status"))
 	}
 	return cmd
-}
-
-func domainQueue(a api) *cobra.Command {
-	cmd := &cobra.Command{Long: "queue shows how many certificates wait, and how long they take.", Args: NoArgs}
-	more := cmd.Flags().Int("add", 0, "count so many more new domains")
-	v := oneOf(a, func(w io.Writer, q *store.DomainQueue) { printDomainQueue(w, q, *more) })
-	return v.getting(cmd, func([]string) string { return "/api/v1/domain-queue" }, "add")
-}
-
-// printDomainQueue prints the queue as it would be with more new domains.
-func printDomainQueue(w io.Writer, q *store.DomainQueue, more int) {
-	statuses := []string{
-		store.DomainActive, store.DomainQueued, store.DomainWaiting, store.DomainFailed, store.DomainGivenUp,
-	}
-	var counts []string
-	for _, status := range statuses {
-		counts = append(counts, fmt.Sprint(q.Domains[status], " ", status))
-	}
-	printField(w, "domains", strings.Join(counts, ", "))
-	printField(w, "to order", fmt.Sprintf("%s, %d new", plural(q.Renewals, "renewal"), q.New+more))
-	printField(w, "account", q.Account)
-	printField(w, "limit", q.Limit)
-	printField(w, "paused", q.Paused)
-	if q.Seconds > 0 {
-		printField(w, "takes", humanize.About(time.Duration(q.Seconds)*time.Second))
-	}
 }
 
 // ordersTake says how long the certificates for new domains take with the settings, which may be nil.

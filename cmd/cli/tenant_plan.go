@@ -216,7 +216,7 @@ func printLedger(w io.Writer, a *wholeAccount) {
 }
 
 func creditCreate(v view[store.Account]) *cobra.Command {
-	cmd := newCommand("create TENANT", "Give a tenant an amount that it can use once", "add")
+	cmd := newCommand("create TENANT", "Give a tenant an amount that it can use once")
 	cmd.Flags().Var(new(amountFlag), "amount", "how much, in the unit of the limit (required)")
 	cmd.Flags().String("id", "", "such as the number of the order; a credit with the same id is added only once")
 	addEndFlags(cmd)
@@ -264,7 +264,7 @@ func booking(v view[store.Account], cmd *cobra.Command, collection string, more 
 
 func creditDelete(v view[store.Account]) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete TENANT ID", Short: "Take away what is left of a credit", Aliases: []string{"rm"},
+		Use: "delete TENANT ID", Short: "Take away what is left of a credit",
 		Args: argsFrom(2, 2, "a TENANT and the ID of a credit"),
 	}
 	addOptionalReason(addByName(cmd))

@@ -20,24 +20,6 @@ import (
 	"sluice/tenant/store"
 )
 
-// tenantUsage returns the former command that shows the usage without the settings.
-func tenantUsage(a api) *cobra.Command {
-	cmd := &cobra.Command{Args: exactlyOne("TENANT")}
-	addUsageFlags(cmd)
-	v := oneOf(a, func(w io.Writer, l *usageapi.TenantLimits) {
-		printUsage(w, l)
-		printUsageParts(w, l.UsageParts, rejectedIn(cmd))
-	})
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		used, err := readUsage(cmd, a, args[0])
-		if err != nil {
-			return err
-		}
-		return v.print(cmd, used)
-	}
-	return cmd
-}
-
 // readUsage returns the limits of a tenant, with the flags of addUsageFlags as parameters.
 func readUsage(cmd *cobra.Command, a api, tenant string) (used usageapi.TenantLimits, err error) {
 	err = a.get(cmd.Context(), withFlags(resource("tenants", tenant, "/usage"), cmd, "tier", "by"), &used)
@@ -100,7 +82,7 @@ sluice usage --tenant.`
 		t.Bans = readBans(cmd, a, used.Tenant)
 		printUsed := func(w io.Writer) {
 			printUsage(w, &used)
-			printUsageParts(w, t.UsageBy, rejectedIn(cmd))
+			printUsageParts(w, t.UsageBy)
 		}
 		// A tenant has limits without any settings, too.
 		err = a.get(cmd.Context(), resource("tenants", used.Tenant), &t.Tenant)
@@ -166,11 +148,11 @@ func addTierFlag(cmd *cobra.Command) {
 }
 
 // printUsageParts prints the requests of the window by the criteria of --by. u is nil without --by.
-func printUsageParts(w io.Writer, u *logapi.UsageParts, rejected string) {
+func printUsageParts(w io.Writer, u *logapi.UsageParts) {
 	if u == nil {
 		return
 	}
-	fmt.Fprintf(w, "\n%s\tREQUESTS\tUSED\t%s\n", strings.ToUpper(strings.Join(u.By, "\t")), strings.ToUpper(rejected))
+	fmt.Fprintf(w, "\n%s\tREQUESTS\tUSED\tREJECTED\n", strings.ToUpper(strings.Join(u.By, "\t")))
 	for _, p := range u.Parts {
 		for _, of := range p.Of {
 			fmt.Fprintf(w, "%s\t", orDash(of))

@@ -44,7 +44,6 @@ later usage is not.`
 		tenantSet(a),
 		a.posting(suspend, itemIn("tenants", "/suspend"), "reason"),
 		tenantRaise(a),
-		formerly("usage TENANT", "tenant get", tenantUsage(a.api)),
 		tenantGet(a.api),
 		tenantHits(a.api),
 		tenantDomain(a.api),
@@ -65,7 +64,7 @@ func optionalTenant(cmd *cobra.Command, args []string) error {
 }
 
 func tenantList(a view[store.Tenant]) *cobra.Command {
-	cmd := newCommand("list", "List the tenants that have settings", "ls")
+	cmd := newCommand("list", "List the tenants that have settings")
 	cmd.Flags().StringP("query", "q", "", "part of the id or name")
 	cmd.Flags().String("tier", "", "only tenants with this tier")
 	cmd.Flags().Bool("suspended", false, "only suspended tenants")

@@ -23,7 +23,7 @@ within a second, until it is deleted here.`
 	a := view[tenantapi.Tier]{newAPI(Group(cmd)), printTiers}
 	remove := newCommand("delete TIER", "Delete a tier; the configuration's tier of that name applies again")
 	cmd.AddCommand(
-		a.listing(newCommand("list", "List the tiers in force", "ls"), "tiers"),
+		a.listing(newCommand("list", "List the tiers in force"), "tiers"),
 		a.getting(newCommand("get TIER", "Show a tier"), itemIn("tiers")),
 		a.deleting(remove, itemIn("tiers"), saying("%s is deleted; the configuration's tier applies, if there is one")),
 		tierSet(a))

@@ -18,21 +18,6 @@ import (
 	"sluice/node/upgrade"
 )
 
-// newUpgrade returns the former command for reload --upgrade.
-func newUpgrade() *cobra.Command {
-	cmd := &cobra.Command{Args: NoArgs}
-	var path string
-	ConfigFlag(cmd, &path)
-	addUpgradeWait(cmd)
-	out := AddOutput(cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return runUpgrade(cmd, path, out) }
-	return cmd
-}
-
-func addUpgradeWait(cmd *cobra.Command) {
-	cmd.Flags().Duration("wait", 3*time.Minute, "how long to wait for the upgrade, and for an earlier one to drain")
-}
-
 // runUpgrade upgrades the gateway on this machine that runs with the configuration at path. It needs no admin API, so
 // it also works when the address or the token of that have changed.
 func runUpgrade(cmd *cobra.Command, path string, out *Output) error {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"encoding/json"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -12,11 +11,7 @@ import (
 func newVersion(b telemetry.Build) *cobra.Command {
 	cmd := newCommand("version", "Print the version")
 	out := AddOutput(cmd)
-	out.addFormerJSONFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if cmd.Flags().Changed("json") && out.format == "json" { // scripts expect one line
-			return json.NewEncoder(cmd.OutOrStdout()).Encode(b)
-		}
 		fmt.Fprintln(out.Text(cmd), b)
 		return out.Result(cmd, b)
 	}

@@ -223,7 +223,7 @@ func (d *demo) everything() string {
 	accessLog := d.file("access.log")
 	if d.Cluster() {
 		accessLog = filepath.Join(d.First().data, "access.log")
-		fmt.Fprintf(&b, "%s cluster status -c %s\n", sluice, yaml)
+		fmt.Fprintf(&b, "%s status --verbose -c %s\n", sluice, yaml)
 	}
 	fmt.Fprintf(&b, "tail -f %s\n\n", accessLog)
 	fmt.Fprintf(&b, "Edit %s and save: it is applied at once. %s reload --upgrade -c with it replaces the process.\n",

@@ -9,13 +9,13 @@ import (
 func TestAChangeEndsWithOneRead(t *testing.T) {
 	api := newRecordingAPI(t)
 	for line, want := range map[string]int{
-		"key create --tenant acme --name ci": 1,
-		"tenant suspend acme --reason debt":  1,
-		"tier delete gold":                   1,
-		"tenant list":                        0,
-		"alert test":                         0,
-		"session delete --operators --all":   0, // the command's own session may have ended
-		"session renew-secret":               0,
+		"key create --tenant acme --name ci":      1,
+		"tenant suspend acme --reason debt":       1,
+		"tier delete gold":                        1,
+		"tenant list":                             0,
+		"alert test":                              0,
+		"tenant session delete --operators --all": 0, // the command's own session may have ended
+		"tenant session renew-secret":             0,
 	} {
 		r := api.run(t, line+" -o json")
 		calls := strings.Join(r.calls, "\n")

@@ -121,28 +121,28 @@ func TestAWrongCallPointsToItsOwnHelp(t *testing.T) {
 
 func TestAWrongCallSaysWhatWouldBeRight(t *testing.T) {
 	for line, want := range map[string]string{
-		"tenant set acme --reqests 5":            `did you mean "--requests"?`,
-		"tenant set acme --requests many":        `--requests takes a whole number, not "many"`,
-		"tenant set acme --requests unlimited":   "--requests 1000000000 --per 1m",
-		"top --every 3":                          `--every takes a duration, such as 30s, 5m or 2h, not "3"`,
-		"tier create gold --requests 5":          `did you mean "sluice tier set"?`,
-		"tenant remove acme":                     `did you mean "sluice tenant delete"?`,
-		"tenant show acme":                       `did you mean "sluice tenant get"?`,
-		"tenant correct acme":                    "--amount and --reason are required",
-		"waf allow 01JDCN":                       "--reason is required, unless you give --dry-run",
-		"waf exclude --request 01JDCN":           "--reason is required, unless you give --dry-run",
-		"waf exclude 942100 --dry-run":           "--reason is required",
-		"waf exclude 942100 --request 01JDCN":    "either RULE|TAG or --request",
-		"waf exclude --request 01JDCN --route a": "--route does not go with --request",
-		"waf exclude 942100 --tenant-only":       "--tenant-only needs --request",
-		"alert silence --rule p99 --for 1h":      "--reason is required",
-		"logs access --sinse 1h":                 `did you mean "--since"?`,
-		"cluster database copy --admin gw:9090":  "there is no flag --admin",
-		"reload --wait 1m":                       "--wait needs --upgrade",
-		"reload --upgrade --admin gw:9090":       "does not go with --admin",
-		"session list --operators --tenant acme": "--operators does not go with --tenant",
-		"apply":                                  "takes one FILE, as in -f policies.yaml",
-		"apply -f a.yaml -f b.yaml":              "takes one FILE",
+		"tenant set acme --reqests 5":                   `did you mean "--requests"?`,
+		"tenant set acme --requests many":               `--requests takes a whole number, not "many"`,
+		"tenant set acme --requests unlimited":          "--requests 1000000000 --per 1m",
+		"top --every 3":                                 `--every takes a duration, such as 30s, 5m or 2h, not "3"`,
+		"tier create gold --requests 5":                 `did you mean "sluice tier set"?`,
+		"tenant remove acme":                            `did you mean "sluice tenant delete"?`,
+		"tenant show acme":                              `did you mean "sluice tenant get"?`,
+		"tenant correct acme":                           "--amount and --reason are required",
+		"waf exclude --request 01JDCN":                  "--reason is required, unless you give --dry-run",
+		"waf exclude 942100 --dry-run":                  "--reason is required",
+		"waf exclude 942100 --request 01JDCN":           "either RULE|TAG or --request",
+		"waf exclude --request 01JDCN --route a":        "--route does not go with --request",
+		"waf exclude 942100 --tenant-only":              "--tenant-only needs --request",
+		"alert silence create --rule p99 --for 1h":      "--reason is required",
+		"logs access --sinse 1h":                        `did you mean "--since"?`,
+		"cluster database copy --admin gw:9090":         "there is no flag --admin",
+		"reload --wait 1m":                              "--wait needs --upgrade",
+		"reload --upgrade --admin gw:9090":              "does not go with --admin",
+		"tenant session list --operators --tenant acme": "--operators does not go with --tenant",
+		"config apply":                                  "takes one FILE, as in -f policies.yaml",
+		"config apply a.yaml":                           "takes its FILE after -f",
+		"config apply -f a.yaml -f b.yaml":              "takes one FILE",
 	} {
 		if text, code := run(t, newRoot(), strings.Fields(line)); code != 2 || !strings.Contains(text, want) {
 			t.Errorf("sluice %s: exit code %d, %q; want 2, %q", line, code, text, want)
@@ -155,21 +155,23 @@ var commandInText = regexp.MustCompile("sluice((?: [a-z][a-z-]*)+)")
 // keyDerivation matches the labels of derived keys, which look like commands and must never change.
 var keyDerivation = regexp.MustCompile(`hkdf\.Key\(.*`)
 
-func isFormer(cmd *cobra.Command) bool { return strings.HasPrefix(cmd.Short, "The former spelling") }
-
-// formerSpelling returns the first command in text that help does not show, or "".
-func formerSpelling(root *cobra.Command, text string) string {
+// otherSpelling returns the first command in text that has an alias or lacks its group, or "".
+func otherSpelling(root *cobra.Command, text string) string {
 	for _, match := range commandInText.FindAllStringSubmatch(keyDerivation.ReplaceAllString(text, ""), -1) {
 		cmd := root
 		for word := range strings.FieldsSeq(match[1]) {
 			i := slices.IndexFunc(cmd.Commands(), func(c *cobra.Command) bool {
 				return c.Name() == word || c.HasAlias(word)
 			})
+			hasIt := func(group *cobra.Command) bool { return subcommand(group, word) != nil }
+			if i < 0 && slices.ContainsFunc(cmd.Commands(), hasIt) {
+				return match[0]
+			}
 			if i < 0 {
 				break
 			}
 			cmd = cmd.Commands()[i]
-			if cmd.Name() != word || isFormer(cmd) {
+			if cmd.Name() != word {
 				return match[0]
 			}
 		}
@@ -217,8 +219,8 @@ func TestHelpShowsOneSpelling(t *testing.T) {
 	root := newRoot()
 	for _, cmd := range shownCommands(root) {
 		text, code := run(t, root, wordsOf(cmd, "--help"))
-		if former := formerSpelling(root, text); code != 0 || former != "" || strings.Contains(text, "Aliases") {
-			t.Errorf("%s --help: exit code %d, former spelling %q in:\n%s", cmd.CommandPath(), code, former, text)
+		if other := otherSpelling(root, text); code != 0 || other != "" || strings.Contains(text, "Aliases") {
+			t.Errorf("%s --help: exit code %d, the spelling %q in:\n%s", cmd.CommandPath(), code, other, text)
 		}
 	}
 }

@@ -31,23 +31,23 @@ func TestErrorsAreInPlainWords(t *testing.T) {
 
 	at := func(url string) string { return " --token t --admin " + url }
 	for line, want := range map[string]string{
-		"status" + at(closed.URL):  "(connection refused)",
-		"logs -f" + at(closed.URL): "(connection refused)",
-		"login " + closed.URL:      "(connection refused)",
-		"init " + closed.URL:       "connection refused",
-		"status" + at(hangsUp.URL): "ended too early",
-		"status" + at(site.URL):    "is not that of the admin API",
-		"status" + at(secure.URL):  "--admin-ca",
+		"status" + at(closed.URL):                                    "(connection refused)",
+		"logs -f" + at(closed.URL):                                   "(connection refused)",
+		"auth login " + closed.URL:                                   "(connection refused)",
+		"init " + closed.URL:                                         "connection refused",
+		"status" + at(hangsUp.URL):                                   "ended too early",
+		"status" + at(site.URL):                                      "is not that of the admin API",
+		"status" + at(secure.URL):                                    "--admin-ca",
 		"status" + at(strings.Replace(site.URL, "http", "https", 1)): "write http://",
 		"status --admin-ca gone.pem" + at(secure.URL):                "gone.pem: no such file",
 		"status --token @gone --admin " + site.URL:                   "gone: no such file",
 		"status --admin " + site.URL:                                 "there is no token for " + site.URL,
-		"apply -f gone.yaml" + at(site.URL):                          "gone.yaml: no such file",
-		"apply -f ." + at(site.URL):                                  "folder",
+		"config apply -f gone.yaml" + at(site.URL):                   "gone.yaml: no such file",
+		"config apply -f ." + at(site.URL):                           "folder",
 		"logs --file gone.log":                                       "gone.log: no such file",
 		"waf test / -d @gone" + at(site.URL):                         "gone: no such file",
 		"key import cut.json" + at(site.URL):                         "cut.json",
-		"import kong gone.yaml":                                      "gone.yaml",
+		"config import kong gone.yaml":                               "gone.yaml",
 		"init -c gone/sluice.yaml":                                   "gone/sluice.yaml: no such file",
 	} {
 		text, code := run(t, newRoot(), strings.Fields(line))

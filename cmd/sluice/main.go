@@ -35,6 +35,6 @@ func newRoot() *cobra.Command {
 		Demo:     demo.Command(),
 		Serve:    newServe(),
 		Drain:    newDrain(),
-		Database: newDatabase,
+		Database: newDatabase(),
 	})
 }

@@ -26,7 +26,7 @@ var (
 // shows.
 func TestCommandsInDocumentsExist(t *testing.T) {
 	const top = "../.."
-	// The changelog also names former spellings.
+	// The changelog also names removed commands.
 	files := source.Files(t, top, "*.md", ":!CHANGELOG.md")
 	root, calls := newRoot(), 0
 	root.InitDefaultHelpCmd()

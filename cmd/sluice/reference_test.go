@@ -37,8 +37,8 @@ func TestTheReferenceListsAllCommands(t *testing.T) {
 	}
 }
 
-// TestTextsUseTodaysSpellings reads the manual, the examples, the admin UI and the messages of all packages.
-func TestTextsUseTodaysSpellings(t *testing.T) {
+// TestTextsUseTheSpellingsOfHelp reads the manual, the examples, the admin UI and the messages of all packages.
+func TestTextsUseTheSpellingsOfHelp(t *testing.T) {
 	root := newRoot()
 	err := filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
@@ -52,8 +52,8 @@ func TestTextsUseTodaysSpellings(t *testing.T) {
 			return nil
 		}
 		text, err := os.ReadFile(path)
-		if former := formerSpelling(root, string(text)); former != "" {
-			t.Errorf("%s has %q, which help does not show", path, former)
+		if other := otherSpelling(root, string(text)); other != "" {
+			t.Errorf("%s has %q, which help does not show", path, other)
 		}
 		return err
 	})

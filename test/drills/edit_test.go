@@ -50,7 +50,7 @@ func editDrill() drill.Fault {
 func rollOut(t *testing.T, f *drill.Cluster, limit int) {
 	for _, m := range f.Nodes {
 		m.Edit(t, "hot", limit)
-		if out, code := cli.Combined(t, "upgrade", "-c", m.Config); code != 0 {
+		if out, code := cli.Combined(t, "reload", "--upgrade", "-c", m.Config); code != 0 {
 			t.Fatalf("exit %d: %s", code, out)
 		}
 	}

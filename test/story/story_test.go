@@ -57,7 +57,7 @@ func TestThreeNodesShareAQuotaAndABanThroughAnUpgrade(t *testing.T) {
 
 	p.underLoad(initech, func() {
 		for _, node := range p.cluster.Nodes {
-			p.sluice(node, "upgrade")
+			p.sluice(node, "reload", "--upgrade")
 		}
 	})
 	for _, node := range p.cluster.Nodes {

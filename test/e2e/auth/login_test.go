@@ -239,11 +239,11 @@ func TestBrowserLoginOnThreeNodes(t *testing.T) {
 	// An operator ends the session, at any node.
 	cookie = c.logIn(p, "/app/orders")
 	openStreams(p)
-	if out, _ := cli.Combined(t, "session", "list", "--tenant", c.subject, "-c", c.nodes[1].Config); strings.Count(out, "portal") != 1 {
+	if out, _ := cli.Combined(t, "tenant", "session", "list", "--tenant", c.subject, "-c", c.nodes[1].Config); strings.Count(out, "portal") != 1 {
 		t.Errorf("the tenant's sessions:\n%s", out)
 	}
-	if out, _ := cli.Combined(t, "session", "end", "--tenant", c.subject, "-c", c.nodes[2].Config); !strings.Contains(out, "ended: 1") {
-		t.Errorf("session end: %s", out)
+	if out, _ := cli.Combined(t, "tenant", "session", "delete", "--tenant", c.subject, "-c", c.nodes[2].Config); !strings.Contains(out, "ended: 1") {
+		t.Errorf("tenant session delete: %s", out)
 	}
 	c.awaitEnd(cookie, "operator")
 	ended := time.Now().Unix()
@@ -271,7 +271,7 @@ func TestBrowserLoginOnThreeNodes(t *testing.T) {
 	testkit.Await(t, "the next second", func() bool { return time.Now().Unix() > ended })
 	cookie = c.logIn(p, "/app/orders")
 	openStreams(p)
-	if out, code := cli.Combined(t, "ban", "add", "subject="+c.subject, "--for", "1h", "--reason", "test", "-c", c.nodes[0].Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "create", "subject="+c.subject, "--for", "1h", "--reason", "test", "-c", c.nodes[0].Config); code != 0 {
 		t.Fatal(out)
 	}
 	c.awaitEnd(cookie, "ban")

@@ -34,7 +34,7 @@ func TestUsageIsChargedReportedAndBilledAlike(t *testing.T) {
 	p.send(0, 2)
 	p.awaitUsage(6)
 	p.nodes[0].Eventually(testkit.Timeout, func() error {
-		used := run("tenant", "usage", "acme", "-o", "json")
+		used := run("tenant", "get", "acme", "-o", "json")
 		if !regexp.MustCompile(`"used": 6\b`).MatchString(used) {
 			return fmt.Errorf("the quota has not taken 6 requests: %s", used)
 		}

@@ -220,7 +220,7 @@ func TestABudgetHoldsUnderStreamingClients(t *testing.T) {
 func awaitUsage(t *testing.T, config, tenant, pattern string) {
 	t.Helper()
 	testkit.Eventually(t, testkit.Timeout, func() error {
-		if out, _ := cli.Combined(t, "tenant", "usage", tenant, "-c", config); !regexp.MustCompile(pattern).MatchString(out) {
+		if out, _ := cli.Combined(t, "tenant", "get", tenant, "-c", config); !regexp.MustCompile(pattern).MatchString(out) {
 			return fmt.Errorf("no %s in\n%s", pattern, out)
 		}
 		return nil
@@ -241,7 +241,7 @@ func settleAcrossUpgrade(t *testing.T, url, config, bearer string, goOn chan str
 		}
 		open = append(open, resp)
 	}
-	if out, code := cli.Combined(t, "upgrade", "-c", config); code != 0 {
+	if out, code := cli.Combined(t, "reload", "--upgrade", "-c", config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	close(goOn)
@@ -307,7 +307,7 @@ alerts: {rules: {budget: "> 90%"}}
 			shows("amount 0.3, unit USD, held 0.5", "explain", resp.Header.Get("X-Request-Id"))
 			shows("remaining 0.2,", "explain", resp.Header.Get("X-Request-Id"))
 			g.Client(t).Get("/", testkit.Bearer(bearer)).Want(http.StatusOK) // by a new connection, so to the new process
-			shows("acme has spent 9.8 of 10 USD", "alerts", "list")
+			shows("acme has spent 9.8 of 10 USD", "alert", "list")
 			out, code := cli.Combined(t, "tenant", "raise", "acme", "--route", "llm", "--requests", "25", "--for", "1h",
 				"--reason", "launch", "-c", g.Config)
 			if want := "llm to 25/1h for "; code != 0 || !strings.Contains(out, want) {
@@ -334,7 +334,7 @@ func countOverdraftsBeside(t *testing.T, _ int, released string) {
 		if err == nil {
 			err = atomicfile.Write(m.Config, []byte(strings.Replace(string(text), "service: app}", "service: app}"+pricedRoute, 1)), 0o600)
 		}
-		if out, code := cli.Combined(t, "upgrade", "-c", m.Config); err != nil || code != 0 {
+		if out, code := cli.Combined(t, "reload", "--upgrade", "-c", m.Config); err != nil || code != 0 {
 			t.Fatalf("%v, exit %d: %s", err, code, out)
 		}
 	}

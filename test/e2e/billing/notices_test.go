@@ -92,7 +92,7 @@ func TestNoticesComeOnceFromThreeNodes(t *testing.T) {
 	for _, m := range s.Nodes {
 		s.postTo(m, acme, "/?tokens=3").Want(http.StatusOK)
 	}
-	expect.Parts(t, s.command("notice", "test"), "notices sent")
+	expect.Parts(t, s.command("tenant", "notice", "test"), "notices sent")
 	first := []string{"limit.threshold acme ai 80", "key.expiring acme trial 0", "limit.threshold sluice-test monthly 80"}
 	inbox.await(first...)
 

@@ -244,8 +244,8 @@ func (s *shop) budgetThenCreditThenOverage(acme testkit.Option) {
 		s.post(acme, "/v1/chat/completions?tokens=100000").Want(http.StatusOK)
 	}
 	s.await("acme", "ai 233000/245000", "ai-overage 300000/300000")
-	expect.Parts(t, s.command("audit", "--kind", "account", "--id", "acme"), "our retries", "bought in the shop")
-	expect.Parts(t, s.command("tenant", "usage", "acme"), "ai pro 24.5 USD/month 23.3 USD 1.2 USD", "ai-credits - 10 USD once",
+	expect.Parts(t, s.command("config", "audit", "--kind", "account", "--id", "acme"), "our retries", "bought in the shop")
+	expect.Parts(t, s.command("tenant", "get", "acme"), "ai pro 24.5 USD/month 23.3 USD 1.2 USD", "ai-credits - 10 USD once",
 		"ai: counts the routes chat, embed; the month begins on day 17; the use is corrected by 0.3 USD")
 	expect.Parts(t, s.command("usage", "--tenant", "acme", "--from", since(), "-o", "csv"), "cost_USD,credits_ai,overage_ai", ",63,10,30")
 	testkit.Await(t, "the billing system has 30 USD of overage", func() bool { return s.billed.Load() == 3000 })
@@ -254,7 +254,7 @@ func (s *shop) budgetThenCreditThenOverage(acme testkit.Option) {
 func (s *shop) monthlyOverageEndsAtItsCap() {
 	s.command("tenant", "set", "globex", "--tier", "pro", "--limit", "monthly", "--overage", "20")
 	s.command("tenant", "correct", "globex", "--limit", "monthly", "--amount", "199990", "--reason", "before the migration")
-	s.command("tenant", "credit", "add", "globex", "--limit", "monthly", "--amount", "5", "--reason", "bought")
+	s.command("tenant", "credit", "create", "globex", "--limit", "monthly", "--amount", "5", "--reason", "bought")
 	globex := s.key("globex")
 	var admitted atomic.Int64
 	var clients sync.WaitGroup
@@ -365,11 +365,11 @@ func (s *shop) commandsChangeOnlyWhatTheyName() {
 		"tenant 900/day, burst 5/s", "ai 7.5 USD/month, overage 2 USD")
 	expect.Parts(s.t, s.command("tenant", "set", "hooli", "--tier", "team", "--requests", "950"), "950/day, burst 5/s")
 	expect.Parts(s.t, s.command("tenant", "raise", "hooli", "--requests", "999", "--for", "1h", "--reason", "launch"), "999/day")
-	exported, _, _ := cli.Run(s.t, "export", "-c", s.Nodes[0].Config)
+	exported, _, _ := cli.Run(s.t, "config", "export", "-c", s.Nodes[0].Config)
 	expect.Parts(s.t, exported, "ten seats")
 	file := filepath.Join(s.t.TempDir(), "policies.yaml")
 	if err := os.WriteFile(file, []byte(exported), 0o600); err != nil {
 		s.t.Fatal(err)
 	}
-	expect.Parts(s.t, s.command("apply", file), "no difference")
+	expect.Parts(s.t, s.command("config", "apply", "-f", file), "no difference")
 }

@@ -44,7 +44,7 @@ func TestNodesFindEachOther(t *testing.T) {
 	see("map[gw-1:alive gw-2:alive gw-3:alive]", nodes...)
 
 	// An upgrade updates a member. No peer suspects it.
-	if out, code := cli.Combined(t, "upgrade", "-c", nodes[1].Config); code != 0 {
+	if out, code := cli.Combined(t, "reload", "--upgrade", "-c", nodes[1].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	see("map[gw-1:alive gw-2:alive 2 gw-3:alive]", nodes...)
@@ -76,7 +76,7 @@ func TestNodesFindEachOther(t *testing.T) {
 
 func TestCommandsSayThatThereIsNoCluster(t *testing.T) {
 	g := testkit.StartGateway(t, gateways.PublicConfig, map[string]any{"Upstream": "http://127.0.0.1:9", "More": "", "Listener": "", "Listeners": ""})
-	if out, code := cli.Combined(t, "cluster", "status", "-c", g.Config); code != 1 || !strings.Contains(out, "no cluster section") {
+	if out, code := cli.Combined(t, "cluster", "keyring", "-c", g.Config); code != 1 || !strings.Contains(out, "no cluster section") {
 		t.Errorf("exit %d: %s", code, out)
 	}
 }

@@ -61,7 +61,7 @@ func TestALimitThatIsGoneIsNotEnforcedInACluster(t *testing.T) {
 
 	p.command("tenant", "set", "acme", "--route", "export", "--requests", "3")
 	expect("/export", http.StatusTooManyRequests, "")
-	p.command("tenant", "set", "acme", "--route", "export", "--no-limit")
+	p.command("tenant", "set", "acme", "--route", "export", "--reset-limit")
 	expectSeries("/export", "5000")
 
 	must.Get(db.Exec("CREATE TABLE old_objects AS SELECT * FROM objects; CREATE TABLE old_n AS SELECT n FROM sequence"))

@@ -49,7 +49,7 @@ func TestSuspensionsThatAFailoverHasLostHoldUntilTheOperatorDecides(t *testing.T
 	standby.Promote()
 	awaitLoss(true)
 	p.awaitOnAll("/items/1", "Authorization", p.acme, http.StatusForbidden, "")
-	if out := p.command("lost-change", "list"); !strings.Contains(out, "acme") || !strings.Contains(out, "brief") {
+	if out := p.command("cluster", "lost-change", "list"); !strings.Contains(out, "acme") || !strings.Contains(out, "brief") {
 		t.Errorf("the list lacks a suspension: %s", out)
 	}
 
@@ -61,7 +61,7 @@ func TestSuspensionsThatAFailoverHasLostHoldUntilTheOperatorDecides(t *testing.T
 	}
 
 	p.command("tenant", "suspend", "acme", "--create", "--reason", "still unpaid")
-	p.command("lost-change", "discard", "tenant", "brief", "--reason", "they have paid")
+	p.command("cluster", "lost-change", "discard", "tenant", "brief", "--reason", "they have paid")
 	awaitLoss(false)
 	p.awaitOnAll("/items/1", "Authorization", p.briefToken, http.StatusOK, "1000")
 	p.awaitOnAll("/items/1", "Authorization", p.acme, http.StatusForbidden, "")

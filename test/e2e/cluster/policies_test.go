@@ -120,19 +120,19 @@ func (p *policyCluster) awaitOnAll(path, header, value string, status int, limit
 	p.t.Logf("on %d nodes after %v", len(p.nodes), time.Since(began).Round(time.Millisecond))
 }
 
-// alertRule waits until each node has this condition for the rule. An empty condition means no such rule.
+// alertRule waits until each node has this condition for the rule. An empty condition means that none is in force.
 func (p *policyCluster) alertRule(name, condition, source string) {
 	p.t.Helper()
 	for _, n := range p.nodes {
 		testkit.Eventually(p.t, testkit.Timeout, func() error {
-			out, code := cli.Combined(p.t, "alerts", "rules", "-o", "json", "-c", n.Config)
+			out, code := cli.Combined(p.t, "alert", "rule", "list", "-o", "json", "-c", n.Config)
 			var rules []alertapi.Rule
 			if err := json.Unmarshal([]byte(out), &rules); err != nil || code != 0 {
 				return fmt.Errorf("exit %d: %s", code, out)
 			}
 			var found alertapi.Rule
 			for _, r := range rules {
-				if r.Name == name {
+				if r.Name == name && r.Condition != "off" {
 					found = r
 				}
 			}
@@ -174,7 +174,7 @@ func changePolicies(t *testing.T, p *policyCluster) {
 	p.awaitOnAll("/items/1", auth, p.acme, 200, "70000")
 	p.command("tenant", "raise", "acme", "--requests", "90000", "--for", "1h", "--reason", "launch")
 	p.awaitOnAll("/items/1", auth, p.acme, 200, "90000")
-	if out := p.command("tenant", "usage", "acme"); !strings.Contains(out, "90000/1m") { // the raise keeps the window
+	if out := p.command("tenant", "get", "acme"); !strings.Contains(out, "90000/1m") { // the raise keeps the window
 		t.Errorf("usage: %s", out)
 	}
 	p.command("tenant", "suspend", "acme", "--reason", "unpaid")
@@ -201,47 +201,47 @@ func changePolicies(t *testing.T, p *policyCluster) {
 	create("key", "rotate", key.ID, "--overlap", "1h")
 	p.awaitOnAll("/export", auth, "Bearer "+key.Key, 200, "9")
 	p.awaitOnAll("/export", "X-API-Key", first, 200, "9")
-	p.command("key", "revoke", key.ID, "--reason", "over")
+	p.command("key", "delete", key.ID, "--reason", "over")
 	p.awaitOnAll("/export", "X-API-Key", key.Key, 401, "")
 	p.awaitOnAll("/export", "X-API-Key", first, 401, "")
 
 	create("key", "create", "--tenant", "acme", "--name", "nightly")
-	p.command("bypass", "on", "--tenant", "globex", "--create", "--for", "30m", "--reason", "incident 7")
+	p.command("tenant", "bypass", "create", "--tenant", "globex", "--create", "--for", "30m", "--reason", "incident 7")
 	p.inEveryForm(key.ID)
-	p.command("ban", "add", "tenant=brief", "--for", "1h", "--reason", "the database spreads it without gossip")
+	p.command("ban", "create", "tenant=brief", "--for", "1h", "--reason", "the database spreads it without gossip")
 	p.awaitOnAll("/items/1", auth, p.briefToken, 403, "")
-	p.command("ban", "remove", "tenant=brief")
+	p.command("ban", "delete", "tenant=brief")
 	p.awaitOnAll("/items/1", auth, p.briefToken, 200, "1000") // the raise has ended by itself
 
 	// Address lists and firewall rules.
-	p.command("address-list", "set", "us", "--deny", "127.0.0.0/8", "--route", "export", "--reason", "test")
+	p.command("ban", "address-list", "set", "us", "--deny", "127.0.0.0/8", "--route", "export", "--reason", "test")
 	p.awaitOnAll("/export", auth, p.acme, 403, "")
 	p.awaitOnAll("/items/1", auth, p.acme, 200, "90000")
-	p.command("address-list", "add", "us", "192.0.2.7")
-	p.command("address-list", "remove", "us", "127.0.0.0/8")
+	p.command("ban", "address-list", "set", "us", "--add", "192.0.2.7")
+	p.command("ban", "address-list", "set", "us", "--remove", "127.0.0.0/8")
 	p.awaitOnAll("/export", auth, p.acme, 200, "90000")
 	const attack = "/items/1?q=1%27%20UNION%20SELECT%20password%20FROM%20users--"
 	p.awaitOnAll(attack, auth, p.acme, 200, "90000")
-	p.command("rule", "set", "strict", "--tenant", "acme", "--mode", "block", "--reason", "test")
+	p.command("waf", "rule", "set", "strict", "--tenant", "acme", "--mode", "block", "--reason", "test")
 	p.awaitOnAll(attack, auth, p.acme, 403, "")
-	p.command("rule", "set", "sql", "--route", "items", "--tag", "attack-sqli", "--argument", "q", "--reason", "test")
+	p.command("waf", "rule", "set", "sql", "--route", "items", "--tag", "attack-sqli", "--argument", "q", "--reason", "test")
 	p.awaitOnAll(attack, auth, p.acme, 200, "90000")
 
 	// Alert rules.
-	p.command("alert-rule", "set", "error_rate", "> 3% for 2m", "--reason", "test")
-	p.command("alert-rule", "set", "traffic_low", "off", "--reason", "test")
+	p.command("alert", "rule", "set", "error_rate", "> 3% for 2m", "--reason", "test")
+	p.command("alert", "rule", "set", "traffic_low", "off", "--reason", "test")
 	p.alertRule("error_rate", "> 3% for 2m", "database")
 	p.alertRule("traffic_low", "", "")
-	p.command("alert-rule", "delete", "traffic_low")
+	p.command("alert", "rule", "delete", "traffic_low")
 	p.alertRule("traffic_low", conf.DefaultAlertRules["traffic_low"], "default")
 
 	// Export to a file, and apply it.
 	file := filepath.Join(t.TempDir(), "policies.yaml")
-	out := p.command("export")
+	out := p.command("config", "export")
 	if err := os.WriteFile(file, []byte(strings.Replace(out, "requests: 6000", "requests: 6500", 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if diff, code := cli.Combined(t, "apply", "--dry-run", file, "-c", p.nodes[0].Config); code != 1 || !strings.Contains(diff, "-   requests: 6000\n+   requests: 6500") {
+	if diff, code := cli.Combined(t, "config", "apply", "--dry-run", "-f", file, "-c", p.nodes[0].Config); code != 1 || !strings.Contains(diff, "-   requests: 6000\n+   requests: 6500") {
 		t.Errorf("dry run: exit %d: %s", code, diff)
 	}
 	// A script tells a difference from an error by the standard output.
@@ -255,8 +255,8 @@ func changePolicies(t *testing.T, p *policyCluster) {
 	if code != 1 || changes != "" {
 		t.Errorf("dry run with JSON and an error: exit %d: %s", code, changes)
 	}
-	p.command("apply", file)
-	if out := p.command("apply", "--dry-run", file); !strings.Contains(out, "no difference") {
+	p.command("config", "apply", "-f", file)
+	if out := p.command("config", "apply", "--dry-run", "-f", file); !strings.Contains(out, "no difference") {
 		t.Errorf("applied twice: %s", out)
 	}
 	for _, want := range []string{"\naddress_lists:\n  us:", "192.0.2.7/32", "\nsecurity_rules:\n  sql:", "tag: attack-sqli", "\nalert_rules:\n  error_rate:"} {
@@ -264,15 +264,15 @@ func changePolicies(t *testing.T, p *policyCluster) {
 			t.Errorf("the export has no %q: %s", want, out)
 		}
 	}
-	p.command("rule", "delete", "sql")
+	p.command("waf", "rule", "delete", "sql")
 	p.awaitOnAll(attack, auth, p.acme, 403, "")
-	p.command("apply", file)
+	p.command("config", "apply", "-f", file)
 	p.awaitOnAll(attack, auth, p.acme, 200, "90000")
 	p.command("tenant", "delete", "acme", "--reason", "contract ended")
 	p.command("tenant", "set", "acme", "--tier", "premium")
 	p.awaitOnAll("/items/1", auth, p.acme, 200, "6500")
 
-	auditLog := p.command("audit", "--kind", "tenant", "--id", "acme")
+	auditLog := p.command("config", "audit", "--kind", "tenant", "--id", "acme")
 	for _, want := range []string{"suspend", "unpaid", "bootstrap", "127.0.0.1", "contract ended"} {
 		if !strings.Contains(auditLog, want) {
 			t.Errorf("the audit has no %q: %s", want, auditLog)
@@ -293,7 +293,6 @@ func (p *policyCluster) inEveryForm(key string) {
 	for _, c := range []struct{ command, column, want string }{
 		{"tenant list", "TENANT", "acme"},
 		{"tenant get acme", "REMAINING", "90000"},
-		{"tenant usage acme", "POLICY", "90000"},
 		{"tenant set acme --notes seen", "notes", "acme"},
 		{"tenant suspend other --create --reason unpaid", "suspended", "unpaid"},
 		{"tenant raise other --requests 7 --for 1h --reason x", "raised to", "other"},
@@ -302,7 +301,7 @@ func (p *policyCluster) inEveryForm(key string) {
 		{"key list --tenant acme", "KEY", "nightly"},
 		{"key set " + key + " --notes seen", "notes", "nightly"},
 		{"key rotate " + key, "the old secret", "slc_live_"},
-		{"bypass list", "REASON", "incident 7"},
+		{"tenant bypass list", "REASON", "incident 7"},
 	} {
 		args := strings.Fields(c.command)
 		table := p.command(args...)
@@ -353,8 +352,8 @@ func TestABypassHoldsWithoutTheDatabase(t *testing.T) {
 	if status, _ := p.get(p.nodes[0], "/items/1", "X-API-Key", key); status != http.StatusServiceUnavailable {
 		t.Errorf("a key that cannot be looked up gets status %d", status) // 401 would mean that it is wrong
 	}
-	p.command("bypass", "on", "--tenant", "acme", "--create", "--for", "30m", "--reason", "incident 7")
-	if out := p.command("bypass", "list"); !strings.Contains(out, "incident 7") {
+	p.command("tenant", "bypass", "create", "--tenant", "acme", "--create", "--for", "30m", "--reason", "incident 7")
+	if out := p.command("tenant", "bypass", "list"); !strings.Contains(out, "incident 7") {
 		t.Error(out)
 	}
 	m := testkit.NewClient(t, p.nodes[0].AdminURL).Get("/metrics").Want(200)

@@ -49,23 +49,23 @@ routes: [{path: /*, service: items}]
 	add(`cluster: {bind: "{{.Gossip}}", join: ["{{.Seed}}"], secret: "{{.Secret}}"}` + "\n")
 	sluice(1, "sluice cluster database copy", "check")
 	sluice(1, "sluice cluster database copy", "serve")
-	sluice(1, "names no database", "database", "copy")
+	sluice(1, "names no database", "cluster", "database", "copy")
 
 	add(fmt.Sprintf("store: {url: %q}\n", pgtest.Start(t).URL))
 	sluice(0, "is not the database in use", "check")
 	for range 2 {
-		sluice(0, "policies copied: 2", "database", "copy")
+		sluice(0, "policies copied: 2", "cluster", "database", "copy")
 	}
 	g.Start()
 	answer := g.Client(t).Get("/x", testkit.Header("X-API-Key", key)).Want(200)
 	if limit := answer.Header.Get("X-RateLimit-Limit"); limit != "77" {
 		t.Errorf("the limit is %q, want the tenant's own of 77", limit)
 	}
-	if log := sluice(0, "", "audit"); strings.Count(log, "acme") != 1 {
+	if log := sluice(0, "", "config", "audit"); strings.Count(log, "acme") != 1 {
 		t.Errorf("want the tenant's change once in the audit log:\n%s", log)
 	}
 
 	// What operators have changed since is not overwritten.
 	sluice(0, "", "tenant", "set", "acme", "--requests", "88")
-	sluice(1, `the tenant "acme"`, "database", "copy")
+	sluice(1, `the tenant "acme"`, "cluster", "database", "copy")
 }

@@ -23,7 +23,7 @@ func TestSmallFilesThatWouldTakeMuchMemoryAreRefused(t *testing.T) {
 	ownRules := route("cost: 0") + "waf: {mode: block, rules: [input]}\n"
 	many, hugePattern := strings.Repeat, strings.Repeat("a{1000}", 3000)
 	merges := "a: &a {" + numberedLines("k%d: 1, ", 2000) + "}\nb:\n" + many("- <<: *a\n", 20_000)
-	check, nginx := []string{"check", "sluice.yaml"}, []string{"import", "nginx", "input", "--force"}
+	check, nginx := []string{"check", "sluice.yaml"}, []string{"config", "import", "nginx", "input", "--force"}
 	for _, c := range []struct {
 		want, config, input string
 		args                []string
@@ -47,7 +47,7 @@ func TestSmallFilesThatWouldTakeMuchMemoryAreRefused(t *testing.T) {
 		{"20000 directives", ownRules, numberedLines("SecMarker m%d\n", 20_001), check},
 		{"directives", "", many("a;", 4<<20), nginx},
 		{"more than 1000000 values", "", "services: [" + many("a,", 4<<20) + "]",
-			[]string{"import", "kong", "input", "--force"}},
+			[]string{"config", "import", "kong", "input", "--force"}},
 	} {
 		dir := t.TempDir()
 		for name, text := range map[string]string{"sluice.yaml": c.config, "input": c.input} {

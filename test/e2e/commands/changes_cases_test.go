@@ -103,7 +103,7 @@ var changeCases = []*changeCase{
 	{line: "POST tenants:change", input: `"items": [{"id": "$word", "tenant": {}}, {"id": "$tenants", "tenant": {}}]`},
 	{line: "config apply --file -", input: "tenants: {$tenants: {notes: $word}}\naddress_lists: {$word: {action: deny, networks: [$ip], reason: r}}",
 		names: "tenants/$tenants address-lists/$word"},
-	{line: "config apply - --prune", input: "tenants: {$word: {tier: gold}}"}, // it must be refused: gold would be deleted
+	{line: "config apply -f - --prune", input: "tenants: {$word: {tier: gold}}"}, // it must be refused: gold would be deleted
 
 	{line: "tier set $word", object: "tiers/$word", options: append(limitOptions(""), "--requests $n --notes n => requests notes")},
 	{line: "tier set gold", object: "tiers/gold", options: []string{
@@ -141,8 +141,6 @@ var changeCases = []*changeCase{
 	{line: "ban address-list set $word --allow $ip --reason r", names: "address-lists/$word"},
 	{line: "ban address-list set $address-lists --add $ip", names: "address-lists/$address-lists/networks"},
 	{line: "ban address-list set $address-lists --remove $ip", names: "address-lists/$address-lists/networks"},
-	{line: "address-list add $address-lists $ip", names: "address-lists/$address-lists/networks"},
-	{line: "address-list remove $address-lists $ip", names: "address-lists/$address-lists/networks"},
 	{line: "PUT address-lists/$word", input: `"action": "deny", "networks": ["$ip"], "reason": "r"`, names: "address-lists/$word"},
 	{line: "ban address-list delete $address-lists", names: "address-lists/$address-lists"},
 	{line: "DELETE address-lists/$address-lists", names: "address-lists/$address-lists"},
@@ -187,8 +185,6 @@ var changeCases = []*changeCase{
 	{line: "logs capture delete $captures", names: "captures/$captures"},
 	{line: "DELETE captures/$captures", names: "captures/$captures"},
 	{line: "alert silence create --rule p99 --label tenant=$who --for 1h --reason r", names: "silences/+"},
-	{line: "alert silence --rule p99 --label tenant=$who --for 1h --reason r", names: "silences/+"},
-	{line: "alert unsilence $silences", names: "silences/$silences"},
 	{line: "POST silences", input: `"rule": "p99", ` + forAnHour, names: "silences/+"},
 	{line: "alert silence delete $silences", names: "silences/$silences"},
 	{line: "DELETE silences/$silences", names: "silences/$silences"},

@@ -241,7 +241,7 @@ func (w *changesWorld) call(request, body string, dry bool) (response string, ok
 
 func commandTree() *cobra.Command {
 	local := func() *cobra.Command { return &cobra.Command{Use: "serve", Run: func(*cobra.Command, []string) {}} }
-	return commands.New(commands.Commands{Demo: local(), Serve: local(), Drain: local(), Database: local})
+	return commands.New(commands.Commands{Demo: local(), Serve: local(), Drain: local(), Database: local()})
 }
 
 // command runs a command in this process. A dry run that only reports a difference has succeeded.
@@ -409,9 +409,6 @@ func checkCasesAreComplete(t *testing.T) map[*changeCase]bool {
 	}
 	for commands := []*cobra.Command{commandTree()}; len(commands) > 0; commands = commands[1:] {
 		cmd := commands[0]
-		if strings.HasPrefix(cmd.Short, "The former spelling") {
-			continue // cmd/sluice tests that it makes the same calls as today's
-		}
 		commands = append(commands, cmd.Commands()...)
 		if cmd.HasSubCommands() {
 			continue

@@ -45,7 +45,7 @@ func TestCheckReportsEveryMistake(t *testing.T) {
 			t.Errorf("no %q in\n%s", want, out)
 		}
 	}
-	out, _, code = cli.Run(t, "check", "--json", path)
+	out, _, code = cli.Run(t, "check", "-o", "json", path)
 	var got struct {
 		OK       bool
 		Problems []struct {

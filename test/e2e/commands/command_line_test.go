@@ -44,7 +44,7 @@ func (l laptop) says(line string, code int, want string) {
 // signIn runs sluice auth login. enter gets the page and the code that it shows.
 func (l laptop) signIn(url string, enter func(page, code string)) {
 	l.t.Helper()
-	login := l.command("login", url)
+	login := l.command("auth", "login", url)
 	notes, err := login.StderrPipe()
 	if err != nil {
 		l.t.Fatal(err)
@@ -73,7 +73,7 @@ func TestAnOperatorSignsInFromTheCommandLine(t *testing.T) {
 	issuer := issuers.Start(t)
 	g := testkit.StartGateway(t, gateways.SignInConfig, map[string]any{"Issuer": issuer.URL()})
 	l := laptop{t, t.TempDir()}
-	l.says("login", 2, "sluice auth login URL")
+	l.says("auth login", 2, "sluice auth login URL")
 	var p *browser.Page
 	enter := func(page, code string) {
 		if p == nil {
@@ -91,24 +91,24 @@ func TestAnOperatorSignsInFromTheCommandLine(t *testing.T) {
 		p.Sees("Your terminal is signed in")
 	}
 	l.signIn(g.AdminURL+"/ui/", enter)
-	l.says("whoami", 0, "otto@sluice.example")
+	l.says("auth whoami", 0, "otto@sluice.example")
 	l.says("tenant set acme --notes vip --reason ticket-7", 0, "vip")
-	l.says("audit --kind tenant", 0, "otto@sluice.example")
-	l.says("audit --kind tenant", 0, "ticket-7")
+	l.says("config audit --kind tenant", 0, "otto@sluice.example")
+	l.says("config audit --kind tenant", 0, "ticket-7")
 	l.says("tier set gold --requests 5", 1, "needs the role admin")
-	l.says("whoami -c "+g.Config, 0, "otto@sluice.example") // and not the configuration's token
+	l.says("auth whoami -c "+g.Config, 0, "otto@sluice.example") // and not the configuration's token
 	l.says("ui", 0, "#link=")
 	file, err := os.Stat(filepath.Join(l.home, ".config/sluice/logins.json"))
 	if err != nil || file.Mode().Perm() != 0o600 {
 		t.Errorf("the file with the token: %v, %v; want the mode 0600", file, err)
 	}
 
-	l.says("logout", 0, "signed out of "+g.AdminURL)
+	l.says("auth logout", 0, "signed out of "+g.AdminURL)
 	l.says("status", 1, "sluice auth login")
-	l.says("whoami -c "+g.Config, 0, "bootstrap")
+	l.says("auth whoami -c "+g.Config, 0, "bootstrap")
 
 	l.signIn(g.AdminURL, enter)
-	if out, code := cli.Combined(t, "session", "delete", "--operators", "--all", "-c", g.Config); code != 0 {
+	if out, code := cli.Combined(t, "tenant", "session", "delete", "--operators", "--all", "-c", g.Config); code != 0 {
 		t.Fatal(out)
 	}
 	l.says("status", 1, "has ended; run sluice auth login")
@@ -144,17 +144,17 @@ func TestCommandsAgainstAGateway(t *testing.T) {
 	} {
 		reason := "why-" + strings.Join(strings.Fields(line), "-")
 		stdout(line + " --reason " + reason)
-		if audit := stdout("audit --limit 3"); !strings.Contains(audit, reason) {
+		if audit := stdout("config audit --limit 3"); !strings.Contains(audit, reason) {
 			t.Errorf("the reason of %s is not in the audit log:\n%s", line, audit)
 		}
 	}
 
 	for _, line := range []string{
-		"status", "config", "export", "audit", "usage", "usage waiting", "ui", "top", "whoami", "route list",
-		"route match /export", "service list", "tenant list", "tenant get Acme", "tenant usage Acme",
-		"tenant account Acme", "tenant domain list", "tier list", "tier get gold", "key list", "session list",
-		"bypass list", "ban list", "allow list", "address-list list", "rule list", "capture list", "alert list",
-		"alert rules", "alert test", "silence list", "alert-rule list",
+		"status", "config", "config export", "config audit", "usage", "usage waiting", "ui", "top", "auth whoami",
+		"config route list", "config route match /export", "service list", "tenant list", "tenant get Acme",
+		"tenant account Acme", "tenant domain list", "tier list", "tier get gold", "key list", "tenant session list",
+		"tenant bypass list", "ban list", "ban exception list", "ban address-list list", "waf rule list",
+		"logs capture list", "alert list", "alert test", "alert silence list", "alert rule list",
 	} {
 		if out := stdout(line + " -o json"); !json.Valid([]byte(out)) {
 			t.Errorf("sluice %s -o json prints %q", line, out)
@@ -168,7 +168,6 @@ func TestCommandsAgainstAGateway(t *testing.T) {
 		"alert rule get node_lost -o json": `"source": "default"`,
 		"tenant get Acme --by route":       `(?s)^tenant +org_1\n.*\nROUTE +REQUESTS +USED +REJECTED\n`,
 		"tenant get Acme --by key -o json": `"usage_by": \{`,
-		"tenant usage Acme --by route":     `(?s)^POLICY .*\nROUTE +REQUESTS +USED +REFUSED\n`,
 		"status --verbose -o json":         `^\{\n  "nodes": \[`,
 	} {
 		if out := stdout(line); !regexp.MustCompile(want).MatchString(out) {

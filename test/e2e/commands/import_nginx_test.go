@@ -153,7 +153,7 @@ func importNginx(t *testing.T, text string, protection bool) string {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	made, said, code := cli.Run(t, "import", "nginx", file, "--config", "-")
+	made, said, code := cli.Run(t, "config", "import", "nginx", file, "--config", "-")
 	if code != map[bool]int{true: 1}[protection] || strings.Contains(made, "PROTECTION") != protection || made == "" {
 		t.Fatalf("exit code %d; want a remark about protection: %v\n%s%s", code, protection, said, made)
 	}

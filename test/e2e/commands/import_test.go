@@ -289,7 +289,7 @@ func meansTheSame(t *testing.T, product, name, listen, text string, want map[str
 func importAndStart(t *testing.T, product, file, listen string, lost ...string) (*testkit.Gateway, string) {
 	t.Helper()
 	made := filepath.Join(t.TempDir(), "sluice.yaml")
-	out, code := cli.Combined(t, "import", product, file, "--config", made)
+	out, code := cli.Combined(t, "config", "import", product, file, "--config", made)
 	_, listed, _ := strings.Cut(out, "Look for PROTECTION")
 	unlisted := slices.ContainsFunc(lost, func(text string) bool { return !strings.Contains(listed, text) })
 	if code != min(len(lost), 1) || strings.Count(listed, "\n  ") != len(lost) || unlisted {
@@ -356,7 +356,7 @@ func TestImportCountsTheRoutesThatItLeavesOut(t *testing.T) {
 services: [{url: "http://127.0.0.1:1", routes: [{paths: [/a]}, {paths: ["~/b/.*/c"]}]}]
 routes: [{paths: [/without-service]}]
 `, nil)
-	out, code := cli.Combined(t, "import", "kong", file, "--config", "-")
+	out, code := cli.Combined(t, "config", "import", "kong", file, "--config", "-")
 	if code != 0 || !strings.Contains(out, "left out 2 routes") {
 		t.Errorf("exit code %d, want 0 and two routes that are left out\n%s", code, out)
 	}
@@ -386,7 +386,7 @@ func TestImportNamesWhatItReads(t *testing.T) {
 	if err := os.WriteFile(file, []byte("_format_version: '3.0'\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out, code := cli.Combined(t, "import", "traefik", file); code != 1 || !strings.Contains(out, "write: sluice config import kong "+file) {
+	if out, code := cli.Combined(t, "config", "import", "traefik", file); code != 1 || !strings.Contains(out, "write: sluice config import kong "+file) {
 		t.Errorf("a file of Kong for Traefik: exit code %d\n%s", code, out)
 	}
 }

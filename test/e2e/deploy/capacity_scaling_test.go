@@ -61,7 +61,7 @@ func TestCapacityFollowsPodsAndNodes(t *testing.T) {
 	want("[8 7 7]", one, two, three)
 	fails.Store(true)
 	want("[4 4 3]", one, two, three)
-	if out, code := cli.Combined(t, "upgrade", "-c", three.Config); code != 0 {
+	if out, code := cli.Combined(t, "reload", "--upgrade", "-c", three.Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	want("[4 4 3]", one, two, three)

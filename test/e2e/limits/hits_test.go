@@ -55,7 +55,7 @@ func TestHitsOfAllNodesAreListedAndExplainedAndOutlastAnUpgrade(t *testing.T) {
 	awaitOutput(trial+user, "tenant", "hits")
 	awaitOutput(`"typo" has no hits, or does not exist`, "tenant", "hits", "--name", "typo")
 	c.Nodes[2].Stop()
-	awaitOutput(`gw-3 .*left`, "cluster", "status")
+	awaitOutput(`gw-3 .*left`, "status", "--verbose")
 	awaitOutput(`nodes that have stopped.*: gw-3\.`, "tenant", "hits")
 }
 

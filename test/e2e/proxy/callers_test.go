@@ -161,7 +161,7 @@ func TestOneSettingTrustsTheAuthorityOfACompany(t *testing.T) {
 
 	g := start("trusted_ca: " + filepath.Join(dir, "inside.pem"))
 	g.Client(t).Get("/x", bearer).Want(200)
-	if out, errs, code := cli.Run(t, "alerts", "test", "-c", g.Config); code != 0 {
+	if out, errs, code := cli.Run(t, "alert", "test", "-c", g.Config); code != 0 {
 		t.Errorf("the webhook: %s%s", out, errs)
 	}
 
@@ -170,7 +170,7 @@ func TestOneSettingTrustsTheAuthorityOfACompany(t *testing.T) {
 	g.Client(t).Get("/open").Want(502)
 	g.WaitOutput("key set cannot be obtained.*trusted_ca", testkit.Timeout)
 	g.WaitOutput("upstream accepts no connections.*trusted_ca", testkit.Timeout)
-	if out, errs, _ := cli.Run(t, "alerts", "test", "-c", g.Config); !strings.Contains(out+errs, "trusted_ca") {
+	if out, errs, _ := cli.Run(t, "alert", "test", "-c", g.Config); !strings.Contains(out+errs, "trusted_ca") {
 		t.Errorf("the webhook without the setting: %s%s", out, errs)
 	}
 }
@@ -208,7 +208,7 @@ consumers:
 		g.Client(t).Get("/x?apikey=" + key).Want(status)
 	}
 	await(200)
-	if out, errs, code := cli.Run(t, "key", "revoke", key, "--reason", "leaked", "-c", g.Config); code != 0 {
+	if out, errs, code := cli.Run(t, "key", "delete", key, "--reason", "leaked", "-c", g.Config); code != 0 {
 		t.Fatalf("exit %d: %s%s", code, out, errs)
 	}
 	await(401)

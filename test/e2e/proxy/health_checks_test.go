@@ -173,7 +173,7 @@ func TestHealthChecksDoNotHideAnOutage(t *testing.T) {
 		t.Errorf("top has no health checks for scripts:\n%s", out)
 	}
 
-	c.cli(g, "upgrade")
+	c.cli(g, "reload", "--upgrade")
 	c.awaitCounts(g, "", requests+checks)
 	c.awaitCounts(g, "&health_checks=false", requests)
 
@@ -220,7 +220,7 @@ func countHealthChecksBeside(t *testing.T, release int, released string) {
 	}
 
 	testkit.CopyProgram(t, testkit.Sluice(t), old.Command.Path)
-	c.cli(old, "upgrade")
+	c.cli(old, "reload", "--upgrade")
 	c.awaitCounts(current, "", 130)
 }
 

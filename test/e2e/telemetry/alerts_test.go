@@ -358,7 +358,7 @@ func TestEachAlertFiresAndEnds(t *testing.T) {
 		return nil
 	})
 	for node := range a.nodes {
-		if out := a.cli(node, "alerts", "list"); !strings.Contains(out, "redis_down") || !strings.Contains(out, "2 nodes cannot use Redis") || !strings.Contains(out, "(429)") {
+		if out := a.cli(node, "alert", "list"); !strings.Contains(out, "redis_down") || !strings.Contains(out, "2 nodes cannot use Redis") || !strings.Contains(out, "(429)") {
 			t.Errorf("node %d lists:\n%s", node+1, out)
 		}
 	}
@@ -415,10 +415,10 @@ func TestEachAlertFiresAndEnds(t *testing.T) {
 
 	// A silenced alert is shown, but causes no notification.
 	received := a.firings("upstream_down")
-	a.cli(1, "alerts", "silence", "--rule", "upstream_down", "--for", "1h", "--reason", "maintenance")
+	a.cli(1, "alert", "silence", "create", "--rule", "upstream_down", "--for", "1h", "--reason", "maintenance")
 	a.storeProxy.Set(testkit.Refuse)
 	testkit.Eventually(t, within, func() error {
-		if out := a.cli(0, "alerts", "list"); !strings.Contains(out, "firing, silenced") {
+		if out := a.cli(0, "alert", "list"); !strings.Contains(out, "firing, silenced") {
 			return errors.New(out)
 		}
 		return nil
@@ -437,7 +437,7 @@ func TestEachAlertFiresAndEnds(t *testing.T) {
 	stop := a.send("/fails")
 	testkit.Eventually(t, within, func() error { return a.wantLast("firing", "error_rate") })
 	testkit.Eventually(t, within, func() error { // the other node knows the alert
-		if out := a.cli(1, "alerts", "list"); !strings.Contains(out, "error_rate") {
+		if out := a.cli(1, "alert", "list"); !strings.Contains(out, "error_rate") {
 			return errors.New(out)
 		}
 		return nil

@@ -125,8 +125,8 @@ func startMonitored(t *testing.T) *monitored {
 		g.Start()
 	}
 	for _, args := range [][]string{
-		{"ban", "add", "203.0.113.9", "--for", "1h", "--reason", "test"},
-		{"allow", "add", "203.0.113.10", "--for", "1h", "--reason", "test"},
+		{"ban", "create", "203.0.113.9", "--for", "1h", "--reason", "test"},
+		{"ban", "exception", "create", "203.0.113.10", "--for", "1h", "--reason", "test"},
 		{"tenant", "set", "small", "--tier", "tiny"},
 	} {
 		if out, code := cli.Combined(t, append(args, "-c", w.nodes[0].Config)...); code != 0 {

@@ -277,7 +277,7 @@ func (n *incidentCluster) upgradeWithWebSocket(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer ws.CloseNow()
-	if out, code := cli.Combined(t, "upgrade", "-c", g.Config); code != 0 {
+	if out, code := cli.Combined(t, "reload", "--upgrade", "-c", g.Config); code != 0 {
 		t.Fatalf("upgrade: exit %d: %s", code, out)
 	}
 	if _, _, err := ws.Read(t.Context()); websocket.CloseStatus(err) != websocket.StatusGoingAway {

@@ -147,14 +147,14 @@ func TestPayloadsAreCapturedForAWhile(t *testing.T) {
 	}
 
 	fail("before")
-	if output := command(2, "capture", "start", "it", "--reason", "why"); !strings.Contains(output, "--for 15m") {
+	if output := command(2, "logs", "capture", "create", "it", "--reason", "why"); !strings.Contains(output, "--for 15m") {
 		t.Error(output)
 	}
-	if output := command(1, "capture", "start", "it", "--for", "200h", "--reason", "why"); !strings.Contains(output, "7d") {
+	if output := command(1, "logs", "capture", "create", "it", "--for", "200h", "--reason", "why"); !strings.Contains(output, "7d") {
 		t.Error(output)
 	}
-	command(0, "capture", "start", "it", "--route", "fails", "--status", "5xx", "--for", "1h", "--reason", "ticket 4711")
-	if output := command(0, "capture", "list"); !strings.Contains(output, "ticket 4711") || !strings.Contains(output, "100%") {
+	command(0, "logs", "capture", "create", "it", "--route", "fails", "--status", "5xx", "--for", "1h", "--reason", "ticket 4711")
+	if output := command(0, "logs", "capture", "list"); !strings.Contains(output, "ticket 4711") || !strings.Contains(output, "100%") {
 		t.Error(output)
 	}
 	client.Get("/works", testkit.Header("X-Request-ID", "other-route")).Want(200)
@@ -169,12 +169,12 @@ func TestPayloadsAreCapturedForAWhile(t *testing.T) {
 	if strings.Contains(out, "yellow-feather") || len(out) > 64<<10 {
 		t.Errorf("%d bytes: %.2000s", len(out), out)
 	}
-	command(0, "capture", "stop", "it")
+	command(0, "logs", "capture", "delete", "it")
 	fail("after")
 
-	command(0, "capture", "start", "short", "--for", "1s", "--reason", "ends by itself")
+	command(0, "logs", "capture", "create", "short", "--for", "1s", "--reason", "ends by itself")
 	testkit.Eventually(t, testkit.Timeout, func() error {
-		if output := command(0, "capture", "list"); strings.Contains(output, "short") {
+		if output := command(0, "logs", "capture", "list"); strings.Contains(output, "short") {
 			return fmt.Errorf("%s", output)
 		}
 		return nil

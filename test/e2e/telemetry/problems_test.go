@@ -40,7 +40,7 @@ func TestIdleProtectionShowsInStatusTheUIAndAnAlert(t *testing.T) {
 	}
 	g.Client(t).Get("/a").Want(404)
 	testkit.Await(t, "the reason in status", func() bool { return says("answers with status 404", "status") })
-	testkit.Await(t, "the alert", func() bool { return says("the component validation reports a problem", "alerts", "list") })
+	testkit.Await(t, "the alert", func() bool { return says("the component validation reports a problem", "alert", "list") })
 	link, _ := cli.Combined(t, "ui", "-c", g.Config)
 	browser.Open(t, strings.TrimSpace(link)).Sees("validation on gw-1", "requests are not validated")
 

@@ -96,12 +96,12 @@ func TestTopShowsTheTrafficOfTheCluster(t *testing.T) {
 	look(whole)
 
 	// After an upgrade, the new process has the counts of the old one.
-	if out, code := cli.Combined(t, "upgrade", "-c", nodes[1].Config); code != 0 {
+	if out, code := cli.Combined(t, "reload", "--upgrade", "-c", nodes[1].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	look(whole)
 
-	if out, code := cli.Combined(t, "ban", "add", "203.0.113.9", "--for", "1h", "--reason", "test", "-c", nodes[0].Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "create", "203.0.113.9", "--for", "1h", "--reason", "test", "-c", nodes[0].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	out, code := cli.Combined(t, "top", "--once", "--window", "10m", "-c", nodes[0].Config)

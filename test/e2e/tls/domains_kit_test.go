@@ -141,6 +141,15 @@ func (n *domainNode) domain(want string, args ...string) {
 	}
 }
 
+// queue returns the queue of certificates, as the admin UI asks for it before 2000 domains are added.
+func (n *domainNode) queue() (q store.DomainQueue) {
+	n.p.t.Helper()
+	if err := n.api(http.MethodGet, "/domain-queue?add=2000", nil, &q); err != nil {
+		n.p.t.Fatal(err)
+	}
+	return q
+}
+
 // await waits until a domain has the status, and its message or detail the words.
 func (n *domainNode) await(name, status, words string) (d store.DomainReport) {
 	n.p.t.Helper()

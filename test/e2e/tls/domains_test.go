@@ -29,13 +29,13 @@ func TestCustomerDomainsFromAddToRequest(t *testing.T) {
 	p := newPlatform(t)
 	n := p.node(0, "", "")
 
-	n.domain("api.acme.test CNAME edge.platform.test", "add", "acme", "api.acme.test")
+	n.domain("api.acme.test CNAME edge.platform.test", "create", "acme", "api.acme.test")
 	p.records.AddDNSCNAMERecord("api.acme.test", "edge.platform.test")
-	n.domain("is ready for HTTPS", "add", "acme", "api.acme.test", "--wait")
+	n.domain("is ready for HTTPS", "create", "acme", "api.acme.test", "--wait")
 	first := n.serves("200 tenant acme", "api.acme.test", "/")
 
 	p.records.AddDNSCNAMERecord("api.globex.test", "old-host.example")
-	n.domain(store.DomainWaiting, "add", "globex", "API.Globex.test.")
+	n.domain(store.DomainWaiting, "create", "globex", "API.Globex.test.")
 	n.domain("is an alias (CNAME) of old-host.example", "check", "api.globex.test")
 	p.records.AddDNSCAARecord("globex.test", []challtestsrv.CAAPolicy{{Tag: "issue", Value: "other-ca.example"}})
 	p.records.AddDNSCNAMERecord("api.globex.test", "edge.platform.test")
@@ -44,15 +44,17 @@ func TestCustomerDomainsFromAddToRequest(t *testing.T) {
 		t.Errorf("%d orders, want only that of the right record", got)
 	}
 	p.records.AddDNSCAARecord("globex.test", []challtestsrv.CAAPolicy{{Tag: "issue", Value: "pebble.test"}})
-	n.domain("is ready for HTTPS", "add", "globex", "api.globex.test", "--wait")
+	n.domain("is ready for HTTPS", "create", "globex", "api.globex.test", "--wait")
 	n.serves("200 tenant globex", "api.globex.test", "/")
 
-	n.domain("belongs to the tenant acme", "add", "globex", "api.acme.test")
-	n.domain("the gateway's own name", "add", "globex", "edge.platform.test")
-	n.domain("without https://", "add", "globex", "https://www.globex.test/")
-	n.domain("There is no domain", "remove", "globex", "api.acme.test")
-	n.domain("xn--bcher-kva.test A "+p.Hosts[0].String(), "add", "acme", "Bücher.test")
-	n.domain("1 waiting_for_dns", "queue", "--add", "2000")
+	n.domain("belongs to the tenant acme", "create", "globex", "api.acme.test")
+	n.domain("the gateway's own name", "create", "globex", "edge.platform.test")
+	n.domain("without https://", "create", "globex", "https://www.globex.test/")
+	n.domain("There is no domain", "delete", "globex", "api.acme.test")
+	n.domain("xn--bcher-kva.test A "+p.Hosts[0].String(), "create", "acme", "Bücher.test")
+	if queue := n.queue(); queue.Domains[store.DomainWaiting] != 1 {
+		t.Errorf("the queue is %+v, want one domain that waits for DNS", queue)
+	}
 
 	// The tenant of a request.
 	as := func(tenant string) testkit.Option {
@@ -119,10 +121,10 @@ func TestCustomerDomainsThatFail(t *testing.T) {
 	n := p.node(0, "", "give_up: 2s")
 	for _, name := range []string{"stays.acme.test", "leaves.acme.test"} {
 		p.records.AddDNSCNAMERecord(name, "edge.platform.test")
-		n.domain(name, "add", "acme", name)
+		n.domain(name, "create", "acme", name)
 	}
 	p.records.AddDNSARecord("cdn.acme.test", []string{p.Hosts[1].String()}) // where no node is
-	n.domain("must lead to us", "add", "acme", "cdn.acme.test", "--proxied")
+	n.domain("must lead to us", "create", "acme", "cdn.acme.test", "--proxied")
 	d := n.await("cdn.acme.test", store.DomainFailed, "could not verify")
 	if !strings.Contains(d.Message, "/.well-known/acme-challenge/") || p.audit.count("failures cdn") != 2 {
 		t.Errorf("%d failed challenges, and %+v; want two, and the reason of the first", p.audit.count("failures cdn"), d)
@@ -150,7 +152,7 @@ func TestCustomerDomainsThatFail(t *testing.T) {
 		}
 		return err
 	})
-	n.domain("globex", "add", "globex", "leaves.acme.test") // the name is free again
+	n.domain("globex", "create", "globex", "leaves.acme.test") // the name is free again
 }
 
 // TestWildcardsAndAddresses obtains certificates of a profile for a wildcard and an address of the configuration, and for
@@ -176,16 +178,16 @@ func TestWildcardsAndAddresses(t *testing.T) {
 	for _, name := range []string{"x.apps.platform.test", address} {
 		n.Eventually(testkit.Timeout, func() error { _, _, err := n.visit(name, "/"); return err })
 	}
-	n.domain(store.DomainActive, "add", "acme", "acme.apps.platform.test")
+	n.domain(store.DomainActive, "create", "acme", "acme.apps.platform.test")
 	testkit.Await(t, "the tenant of a name below the wildcard", func() bool {
 		got, _, _ := n.visit("acme.apps.platform.test", "/")
 		return got == "200 tenant acme"
 	})
 
 	p.records.AddDNSCNAMERecord("sluice-check.shop.acme.test", "edge.platform.test") // this server has no wildcards
-	n.domain("_acme-challenge.shop.acme.test CNAME", "add", "acme", "*.shop.acme.test")
+	n.domain("_acme-challenge.shop.acme.test CNAME", "create", "acme", "*.shop.acme.test")
 	delegation := n.await("*.shop.acme.test", store.DomainWaiting, "is not yet an alias").Records[1]
-	n.domain("overlaps with *.shop.acme.test", "add", "globex", "de.shop.acme.test")
+	n.domain("overlaps with *.shop.acme.test", "create", "globex", "de.shop.acme.test")
 	p.records.AddDNSCNAMERecord(delegation.Name, delegation.Value)
 	n.await("*.shop.acme.test", store.DomainActive, "")
 	n.serves("200 tenant acme", "fr.shop.acme.test", "/")
@@ -245,9 +247,11 @@ func TestTheAccountIsShownAndOutlastsItsEmailAddress(t *testing.T) {
 	if second := account(); second != first {
 		t.Errorf("the account was %s, and is %s", first, second)
 	}
-	n.domain(first, "queue")
+	if shown := n.queue().Account; shown != first {
+		t.Errorf("the queue shows the account %q, want %q", shown, first)
+	}
 
 	p.records.AddDNSCAARecord("acme.test", []challtestsrv.CAAPolicy{{Tag: "issue", Value: "pebble.test; accounturi=" + first}})
 	p.records.AddDNSCNAMERecord("api.acme.test", "edge.platform.test")
-	n.domain("is ready for HTTPS", "add", "acme", "api.acme.test", "--wait")
+	n.domain("is ready for HTTPS", "create", "acme", "api.acme.test", "--wait")
 }

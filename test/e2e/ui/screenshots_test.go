@@ -113,7 +113,7 @@ func TestScreenshotsOfStates(t *testing.T) {
 	if err := os.WriteFile(file, []byte(policies), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out, code := cli.Combined(t, "apply", file, "-c", u.Config); code != 0 {
+	if out, code := cli.Combined(t, "config", "apply", "-f", file, "-c", u.Config); code != 0 {
 		t.Fatal(out)
 	}
 	for _, tenant := range []string{long, "amal"} {

@@ -41,7 +41,7 @@ func TestUpgradesOnAFullDisk(t *testing.T) {
 	}
 	command(1, "ban", "create", "192.0.2.1", "--for", "1h", "--reason", "test") // it is in force, but not saved
 	for used := range 3 {
-		if out := command(0, "upgrade"); !strings.Contains(out, "upgraded: ") {
+		if out := command(0, "reload", "--upgrade"); !strings.Contains(out, "upgraded: ") {
 			t.Fatal(out)
 		}
 		pid, _ := container.Inside(t, stays, "--mount", "cat", filepath.Join(data, "sluice.pid"))

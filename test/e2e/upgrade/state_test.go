@@ -54,7 +54,7 @@ func TestTenUpgradesInARow(t *testing.T) {
 		client.Get("/x", from("198.51.100.1"))
 		used++
 	}
-	if out, code := cli.Combined(t, "ban", "add", "203.0.113.7", "--for", "1h", "--reason", "test", "-c", g.Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "create", "203.0.113.7", "--for", "1h", "--reason", "test", "-c", g.Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	for generation := 1; ; generation++ {

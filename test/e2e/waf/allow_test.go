@@ -71,7 +71,7 @@ func TestOneDecisionForOneFalseAlarm(t *testing.T) {
 	post("after", "/notes", map[string]any{"owner": sql}, 403)
 	post("after", "/notes", map[string]any{"title": "; cat /etc/passwd"}, 403)
 	post("after", "/orders", note, 403)
-	cli.Says(t, 0, []string{"a forum about attacks", "942100-notes-json-parts"}, "audit", "-c", g.Config, "-o", "json")
+	cli.Says(t, 0, []string{"a forum about attacks", "942100-notes-json-parts"}, "config", "audit", "-c", g.Config, "-o", "json")
 
 	// After a restart, only the access log has the request.
 	g.Stop()
@@ -123,5 +123,5 @@ func TestAFalseAlarmOfAnotherNode(t *testing.T) {
 		return first.Client(t).Get("/?q=1%27%20OR%201=1--", bearer, testkit.Header("X-Request-ID", "one")).Status == 403
 	})
 	cli.Says(t, 0, []string{"1' OR 1=1--"}, "explain", "-c", second.Config, "one")
-	cli.Says(t, 0, []string{"for the tenant acme", "the request passes"}, "waf", "allow", "-c", second.Config, "one", "--dry-run", "--tenant-only")
+	cli.Says(t, 0, []string{"for the tenant acme", "the request passes"}, "waf", "exclude", "-c", second.Config, "--request", "one", "--dry-run", "--tenant-only")
 }

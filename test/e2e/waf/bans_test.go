@@ -145,7 +145,7 @@ func failedLoginsBan(t *testing.T, nodes []*testkit.Gateway, i *issuer.Issuer) {
 		t.Errorf("a good client behind the banned address: %d", got)
 	}
 	awaitOnAll(t, nodes, 403, "/api/login", good...)
-	if out, code := cli.Combined(t, "allow", "add", "subject=auth0|ann", "--for", "1h", "--reason", "a partner behind that NAT", "-c", nodes[1].Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "exception", "create", "subject=auth0|ann", "--for", "1h", "--reason", "a partner behind that NAT", "-c", nodes[1].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	awaitOnAll(t, nodes, 404, "/api/login", good...) // the service has none
@@ -163,11 +163,11 @@ func failedLoginsBan(t *testing.T, nodes []*testkit.Gateway, i *issuer.Issuer) {
 	if json.Unmarshal([]byte(out), &list); code != 0 || len(list) != 1 || list[0].Target != "203.0.113.7" || list[0].Source != "detector" || list[0].Strikes != 1 {
 		t.Errorf("exit %d: %s", code, out)
 	}
-	if out, code := cli.Combined(t, "ban", "remove", "203.0.113.7", "-c", nodes[2].Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "delete", "203.0.113.7", "-c", nodes[2].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	awaitOnAll(t, nodes, 200, "/open/health", nat...)
-	if out, code := cli.Combined(t, "allow", "remove", "subject=auth0|ann", "-c", nodes[2].Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "exception", "delete", "subject=auth0|ann", "-c", nodes[2].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 }
@@ -190,7 +190,7 @@ func spreadLoginsBan(t *testing.T, nodes []*testkit.Gateway) {
 		}
 		t.Logf("%s bans it %v after the last", g.Name, at.Sub(last))
 	}
-	if out, code := cli.Combined(t, "ban", "remove", address, "-c", nodes[0].Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "delete", address, "-c", nodes[0].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	awaitOnAll(t, nodes, 200, "/open/health", from(address)...)
@@ -199,7 +199,7 @@ func spreadLoginsBan(t *testing.T, nodes []*testkit.Gateway) {
 // TestABanSurvivesARestartOfALoneNode restarts a single node with its data.
 func TestABanSurvivesARestartOfALoneNode(t *testing.T) {
 	nodes, _ := startBanNodes(t, 1)
-	if out, code := cli.Combined(t, "ban", "add", "203.0.113.0/24", "--for", "1h", "--reason", "test", "-c", nodes[0].Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "create", "203.0.113.0/24", "--for", "1h", "--reason", "test", "-c", nodes[0].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	awaitOnAll(t, nodes, 403, "/open/health", from("203.0.113.9")...)
@@ -209,7 +209,7 @@ func TestABanSurvivesARestartOfALoneNode(t *testing.T) {
 		t.Errorf("after the restart: %d", got)
 	}
 	// An acknowledged change is on disk, however the process ends.
-	if out, code := cli.Combined(t, "ban", "add", "198.51.100.0/24", "--for", "1h", "--reason", "test", "-c", nodes[0].Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "create", "198.51.100.0/24", "--for", "1h", "--reason", "test", "-c", nodes[0].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	nodes[0].Kill()
@@ -217,7 +217,7 @@ func TestABanSurvivesARestartOfALoneNode(t *testing.T) {
 	if got := curl(t, nodes[0], "/open/health", from("198.51.100.9")...); got != 403 {
 		t.Errorf("after kill -9: %d", got)
 	}
-	if out, code := cli.Combined(t, "ban", "remove", "198.51.100.0/24", "-c", nodes[0].Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "delete", "198.51.100.0/24", "-c", nodes[0].Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	nodes[0].Kill()
@@ -271,14 +271,14 @@ func eachKindOfBan(t *testing.T, nodes []*testkit.Gateway, i *issuer.Issuer) {
 	check("nothing", 200, nodes[:1])
 
 	for target := range targets {
-		if out, code := cli.Combined(t, "ban", "add", target, "--for", "1h", "--reason", "drill", "-c", nodes[0].Config); code != 0 {
-			t.Fatalf("ban add %s: exit %d: %s", target, code, out)
+		if out, code := cli.Combined(t, "ban", "create", target, "--for", "1h", "--reason", "drill", "-c", nodes[0].Config); code != 0 {
+			t.Fatalf("ban create %s: exit %d: %s", target, code, out)
 		}
 	}
 	check("the command", 403, nodes)
 	for target := range targets {
-		if out, code := cli.Combined(t, "ban", "remove", target, "-c", nodes[1].Config); code != 0 {
-			t.Fatalf("ban remove %s: exit %d: %s", target, code, out)
+		if out, code := cli.Combined(t, "ban", "delete", target, "-c", nodes[1].Config); code != 0 {
+			t.Fatalf("ban delete %s: exit %d: %s", target, code, out)
 		}
 	}
 	check("the command, and its removal", 200, nodes)

@@ -164,7 +164,7 @@ func TestChart(t *testing.T) {
 		c.Apply(ingress)
 		objects := c.Run("kubectl", "get", "ingress,service", "--all-namespaces", "--output=yaml")
 		require.NoError(t, os.WriteFile(in("ingress.yaml"), []byte(objects), 0o600))
-		c.Run(os.Getenv("SLUICE_TEST_BINARY"), "import", "ingress", in("ingress.yaml"), "--config", in("sluice.yaml"))
+		c.Run(os.Getenv("SLUICE_TEST_BINARY"), "config", "import", "ingress", in("ingress.yaml"), "--config", in("sluice.yaml"))
 		secret := kubernetes.MustCreateSelfSignedCertSecret(t, "sluice", "old", []string{"old.example"})
 		_, err := c.Client.CoreV1().Secrets("sluice").Create(t.Context(), secret, metav1.CreateOptions{})
 		require.NoError(t, err)

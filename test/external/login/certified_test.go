@@ -111,7 +111,7 @@ func TestLoginAtACertifiedProvider(t *testing.T) {
 		t.Error("the new token is not from a renewal")
 	}
 
-	if out, _ := cli.Combined(t, "session", "end", "--subject", "ada@acme.example", "-c", g.Config); !strings.Contains(out, "ended: 1") {
+	if out, _ := cli.Combined(t, "tenant", "session", "delete", "--subject", "ada@acme.example", "-c", g.Config); !strings.Contains(out, "ended: 1") {
 		t.Fatal(out)
 	}
 	// Within the second of that end, max_age is 0, so the consent asks for the password again. No person is so quick.

@@ -185,7 +185,7 @@ func (l *life) apply(s model.Step) reply {
 	if s.Null {
 		settings = object{"notes": "of the file", "suspended": nil, "raise": nil, "billing_id": nil, "billing_day": nil}
 	}
-	cmd := exec.Command(testkit.Sluice(l.t), "apply", "-f", "-", "--create", "-c", l.nodes[s.Node].Config)
+	cmd := exec.Command(testkit.Sluice(l.t), "config", "apply", "-f", "-", "--create", "-c", l.nodes[s.Node].Config)
 	cmd.Stdin = bytes.NewReader(encode(object{"tenants": object{l.prefix + s.Tenant: settings}}))
 	output, err := cmd.CombinedOutput()
 	if err != nil {

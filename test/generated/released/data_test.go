@@ -59,7 +59,7 @@ func TestReleasedDataIsRead(t *testing.T) {
 		`http://127.0.0.1:8000`, up.URL,
 	).Replace(read("sluice.yaml")), map[string]any{"Dir": dir})
 
-	if out, _, code := cli.Run(t, "export", "-c", g.Config); code != 0 || out != read("EXPORT.yaml") {
+	if out, _, code := cli.Run(t, "config", "export", "-c", g.Config); code != 0 || out != read("EXPORT.yaml") {
 		t.Errorf("export: exit %d, %s\nwant %s", code, out, read("EXPORT.yaml"))
 	}
 	var recorded map[string]any
@@ -133,12 +133,12 @@ func readReleasedPlans(t *testing.T, commit string) {
 	if out, _, _ := cli.Run(t, "tenant", "account", "initech", "-c", g.Config); !strings.Contains(out, "order-4711") {
 		t.Errorf("the credit is lost: %s", out)
 	}
-	out, _, _ := cli.Run(t, "tenant", "usage", "initech", "-o", "json", "-c", g.Config)
+	out, _, _ := cli.Run(t, "tenant", "get", "initech", "-o", "json", "-c", g.Config)
 	if got, want := yearlyUse(t, out), yearlyUse(t, read("PLAN.json")); len(want) != 3 || !maps.Equal(got, want) {
 		t.Errorf("the yearly limit and its reserves have used %v, want %v", got, want)
 	}
 	for file, command := range map[string]string{
-		"EXPORT.yaml": "export", "USAGE.csv": "usage --from 2026-10-01 --to 2027-06-01 --by day,tenant,route -o csv",
+		"EXPORT.yaml": "config export", "USAGE.csv": "usage --from 2026-10-01 --to 2027-06-01 --by day,tenant,route -o csv",
 	} {
 		if out, _, code := cli.Run(t, append(strings.Fields(command), "-c", g.Config)...); code != 0 || out != read(file) {
 			t.Errorf("%s: exit %d, %s\nwant %s", command, code, out, read(file))
@@ -149,11 +149,12 @@ func readReleasedPlans(t *testing.T, commit string) {
 	}
 }
 
-// yearlyUse returns what the JSON of sluice tenant usage shows as used of the limit yearly, its credit and its overage.
+// yearlyUse returns how much is used of the limit yearly, its credit and its overage. The JSON of sluice tenant get has
+// them under usage, and the recorded PLAN.json under items.
 func yearlyUse(t *testing.T, text string) map[string]int64 {
 	t.Helper()
 	var usage struct {
-		Items []struct {
+		Items, Usage []struct {
 			Policy string
 			Used   int64
 		}
@@ -162,7 +163,7 @@ func yearlyUse(t *testing.T, text string) map[string]int64 {
 		t.Fatalf("%v: %s", err, text)
 	}
 	used := map[string]int64{}
-	for _, item := range usage.Items {
+	for _, item := range append(usage.Items, usage.Usage...) {
 		if strings.HasPrefix(item.Policy, "yearly") {
 			used[item.Policy] = item.Used
 		}

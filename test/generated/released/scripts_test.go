@@ -150,7 +150,7 @@ func (s *scripted) play(step scriptStep) (r scriptResult) {
 		return s.sendMetered()
 	} else {
 		args, input := step.command()
-		if args[0] != "apply" && !step.has("tenant delete") { // the first releases have no JSON for these
+		if args[0] != "config" && !step.has("tenant delete") { // the first releases have no JSON for these
 			args = append(args, "-o", "json")
 		}
 		output, r.messages, r.code = s.run(input, args...)
@@ -236,7 +236,7 @@ var timeInText = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:]+Z`)
 type scriptState map[string]any
 
 func (s *scripted) state() scriptState {
-	output, messages, code := s.run("", "export")
+	output, messages, code := s.run("", "config", "export")
 	state := map[string]any{}
 	if err := yaml.Unmarshal(output, &state); err != nil || code != 0 {
 		s.t.Fatalf("export: exit code %d, %v: %s", code, err, messages)

@@ -33,15 +33,14 @@ var scriptLines = []scriptLine{
 	{text: "tenant resume WHO", urgent: true},
 	{text: "tenant delete WHO"},
 	{text: "tenant get WHO", reads: true},
-	{text: "tenant usage WHO", reads: true},
 	{text: "tenant list", reads: true},
 	{text: "tier set premium --requests N", optional: []string{"--per 1h"}},
 	{text: "key create --tenant WHO --name kN", grants: true, optional: []string{"--requests N", "--permission read"}},
 	{text: "key list --tenant WHO", reads: true},
-	{text: "ban add tenant=WHO --for 1h --reason r", urgent: true},
-	{text: "allow add tenant=WHO --for 1h --reason r"},
-	{text: "bypass on --tenant WHO --for 1h --reason r"},
-	{text: "session end --tenant WHO --reason r", since: releases.V03, urgent: true},
+	{text: "ban create tenant=WHO --for 1h --reason r", urgent: true},
+	{text: "ban exception create tenant=WHO --for 1h --reason r"},
+	{text: "tenant bypass create --tenant WHO --for 1h --reason r"},
+	{text: "tenant session delete --tenant WHO --reason r", since: releases.V03, urgent: true},
 	{text: `apply tenants: {"WHO": {notes: nN}}`},
 	{text: `apply tenants: {"WHO": {limit: {requests: N}}}`, optional: []string{"--prune"}},
 	{text: `PUT tenants/WHO {"notes": "nN"}`},
@@ -119,7 +118,7 @@ func (s scriptStep) call() (method, path, body string, isCall bool) {
 func (s scriptStep) command() (args []string, input string) {
 	words := strings.Fields(s.text)
 	if file, isApply := strings.CutPrefix(s.text, "apply "); isApply {
-		words, input = []string{"apply", "-"}, s.fill(file, s.tenant)
+		words, input = []string{"config", "apply", "-f", "-"}, s.fill(file, s.tenant)
 	}
 	for _, word := range slices.Concat(words, s.flags) {
 		args = append(args, s.fill(word, s.tenant))

@@ -35,11 +35,11 @@ func TestANewIDThatLooksLikeAMistakeWarnsAScriptAndAsksAPerson(t *testing.T) {
 		{"tenant set initec --notes new", "", "initec", "resembles the tenant initech", true},
 		{"tenant set globex --notes new --create", "n", "globex", "", true},
 		{"tenant set hooli --notes new", "n", "hooli", "", true},
-		{"apply " + file, "n", "globex", "the name of org_1", false},
-		{"apply " + file, "y", "globex", "[y/N]", true},
-		{"apply " + file, "", "globex", "the name of org_1", true},
-		{"apply --create " + file, "n", "globex", "", true},
-		{"apply --create --prune " + file, "", "globex", "globex is not a known id, but the name of the tenant org_1", false},
+		{"config apply -f " + file, "n", "globex", "the name of org_1", false},
+		{"config apply -f " + file, "y", "globex", "[y/N]", true},
+		{"config apply -f " + file, "", "globex", "the name of org_1", true},
+		{"config apply --create -f " + file, "n", "globex", "", true},
+		{"config apply --create --prune -f " + file, "", "globex", "globex is not a known id, but the name of the tenant org_1", false},
 	} {
 		cmd := exec.Command(s.binary, append(strings.Fields(c.line), "-c", s.Config)...)
 		if c.answer != "" {

@@ -305,7 +305,7 @@ func (c *Cluster) StayDead(m *Member, atLeast time.Duration) {
 // MemberStates returns the states of all members as a node sees them.
 func MemberStates(t *testing.T, m *Member) map[string]string {
 	t.Helper()
-	out, stderr, code := cli.Run(t, "cluster", "members", "-o", "json", "-c", m.Config)
+	out, stderr, code := cli.Run(t, "status", "--verbose", "-o", "json", "-c", m.Config)
 	var s struct {
 		Members []struct{ Name, State string }
 	}

@@ -91,7 +91,7 @@ func RestartAll(_ *testing.T, f *Cluster) {
 // UpgradeAll upgrades every process, one after the other.
 func UpgradeAll(t *testing.T, f *Cluster) {
 	for _, m := range f.Nodes {
-		if out, code := cli.Combined(t, "upgrade", "-c", m.Config); code != 0 {
+		if out, code := cli.Combined(t, "reload", "--upgrade", "-c", m.Config); code != 0 {
 			t.Fatalf("exit %d: %s", code, out)
 		}
 	}

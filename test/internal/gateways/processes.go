@@ -51,7 +51,7 @@ func PID(t *testing.T, g *testkit.Gateway) int {
 // Upgrade upgrades the gateway and returns how long the new process took to become ready.
 func Upgrade(t *testing.T, g *testkit.Gateway) time.Duration {
 	t.Helper()
-	out, code := cli.Combined(t, "upgrade", "-c", g.Config)
+	out, code := cli.Combined(t, "reload", "--upgrade", "-c", g.Config)
 	m := regexp.MustCompile(`ready after (\d+) ms`).FindStringSubmatch(out)
 	if code != 0 || m == nil {
 		t.Fatalf("upgrade: exit %d: %s", code, out)

@@ -171,7 +171,7 @@ func ImportAuthorizer(t *testing.T, product, text string) string {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	made, said, code := cli.Run(t, "import", product, file, "--config", "-")
+	made, said, code := cli.Run(t, "config", "import", product, file, "--config", "-")
 	if code != 0 {
 		t.Fatalf("exit code %d\n%s%s", code, said, made)
 	}

@@ -73,14 +73,14 @@ func TestTheGossipKeyChangesWhileClientsSend(t *testing.T) {
 	list := step(text+"\n", "install")
 	all(list, old, 2)
 	next := list[0].Keys[slices.IndexFunc(list[0].Keys, func(k string) bool { return k != old })]
-	if _, refused := changeKeys(t, first, "", "remove", old); refused == "" {
+	if _, refused := changeKeys(t, first, "", "delete", old); refused == "" {
 		t.Error("the key that all members use was removed")
 	}
 	if _, refused := changeKeys(t, first, "", "use", "0123456789abcdef"); refused == "" {
 		t.Error("a key that no member has is used")
 	}
 	all(step("", "use", next), next, 2)
-	all(step("", "remove", old), next, 1)
+	all(step("", "delete", old), next, 1)
 	for _, m := range f.Nodes {
 		if log := m.Output(); strings.Contains(log, text) || strings.Contains(log, f.Secret) {
 			t.Errorf("%s: the log contains a key", m.Name)

@@ -93,12 +93,12 @@ func TestDemoDoesWhatItPrints(t *testing.T) {
 	}
 	// The count of the cluster is the sum of the counts of all nodes.
 	testkit.Eventually(t, testkit.Timeout, func() error {
-		out, code := cli.Combined(t, "tenant", "usage", "acme", "-o", "json", "-c", filepath.Join(dir, "sluice.yaml"))
-		var used struct{ Items []usageapi.Usage }
-		if err := json.Unmarshal([]byte(out), &used); err != nil || code != 0 || len(used.Items) == 0 {
+		out, code := cli.Combined(t, "tenant", "get", "acme", "-o", "json", "-c", filepath.Join(dir, "sluice.yaml"))
+		var used struct{ Usage []usageapi.Usage }
+		if err := json.Unmarshal([]byte(out), &used); err != nil || code != 0 || len(used.Usage) == 0 {
 			return fmt.Errorf("exit %d: %s", code, out)
 		}
-		u, parts := used.Items[0], int64(0)
+		u, parts := used.Usage[0], int64(0)
 		for _, n := range u.Nodes {
 			if parts += n.Used; n.Used == 0 || n.Held < 0 {
 				return fmt.Errorf("usage: %s has no part: %s", n.Node, out)

@@ -51,7 +51,7 @@ func TestSecurityToolsGetEvents(t *testing.T) {
 	}))
 	defer hook.Close()
 	g := testkit.StartGateway(t, securityOutputsConfig, map[string]any{"Syslog": syslog.LocalAddr().String(), "Hook": hook.URL})
-	if out, code := cli.Combined(t, "ban", "add", "agent=sqlmap", "--for", "1h", "--reason", "a=b|c", "-c", g.Config); code != 0 {
+	if out, code := cli.Combined(t, "ban", "create", "agent=sqlmap", "--for", "1h", "--reason", "a=b|c", "-c", g.Config); code != 0 {
 		t.Fatalf("exit %d: %s", code, out)
 	}
 	r, _ := http.NewRequest("GET", g.URL+"/items", nil)

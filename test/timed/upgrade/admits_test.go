@@ -29,7 +29,7 @@ func TestUpgradesRefuseNobody(t *testing.T) {
 	late, all := 0, 0
 	for _, m := range f.Nodes {
 		began := l.Now()
-		out, code := cli.Combined(t, "upgrade", "-c", m.Config)
+		out, code := cli.Combined(t, "reload", "--upgrade", "-c", m.Config)
 		if code != 0 {
 			t.Fatalf("exit %d: %s", code, out)
 		}

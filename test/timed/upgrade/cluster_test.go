@@ -33,7 +33,7 @@ func TestUpgradesKeepQuotasOfACluster(t *testing.T) {
 			l.AwaitAdmissions(t, 20)
 			for i := range upgrades {
 				m := f.Nodes[i%len(f.Nodes)]
-				out, code := cli.Combined(t, "upgrade", "-c", m.Config)
+				out, code := cli.Combined(t, "reload", "--upgrade", "-c", m.Config)
 				if code != 0 {
 					t.Fatalf("exit %d: %s", code, out)
 				}

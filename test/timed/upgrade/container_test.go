@@ -94,7 +94,7 @@ func TestContainer(t *testing.T) {
 	if out, code := container.Inside(t, outside, "--root", "--pid", program[0], "status", "--ready"); code != 0 {
 		t.Errorf("the health check exits with %d: %s", code, out)
 	}
-	out, code := container.Inside(t, outside, "--root", "--pid", program[0], "upgrade", "-c", config) // docker exec
+	out, code := container.Inside(t, outside, "--root", "--pid", program[0], "reload", "--upgrade", "-c", config) // docker exec
 	if code != 1 || !strings.Contains(out, "rolling restart") {
 		t.Errorf("exit %d: %s", code, out)
 	}

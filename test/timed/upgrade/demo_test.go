@@ -55,7 +55,7 @@ func TestDemoSurvivesUpgrades(t *testing.T) {
 			client.Get("/api/x", testkit.Bearer(file.Tokens["standard"])).Want(200)
 			pids := []int{pid()}
 			for range 2 {
-				if out, code := cli.Combined(t, "upgrade", "-c", filepath.Join(dir, "sluice.yaml")); code != 0 {
+				if out, code := cli.Combined(t, "reload", "--upgrade", "-c", filepath.Join(dir, "sluice.yaml")); code != 0 {
 					t.Fatalf("exit %d: %s", code, out)
 				}
 				pids = append(pids, pid())

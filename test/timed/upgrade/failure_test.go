@@ -82,7 +82,7 @@ func TestFailedUpgradesChangeNothing(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			out, code := cli.Combined(t, "upgrade", "-c", g.Config)
+			out, code := cli.Combined(t, "reload", "--upgrade", "-c", g.Config)
 			if code != 1 || !strings.Contains(out, c.reason) || !strings.Contains(out, "goes on") {
 				t.Errorf("exit %d: %s", code, out)
 			}

@@ -44,14 +44,14 @@ var onePolicyOfEachKind = [][]string{
 	{"tenant", "set", "acme", "--tier", "gold", "--name", "Acme & Söhne"},
 	{"tenant", "raise", "acme", "--requests", "900000", "--for", "2h", "--reason", "launch"},
 	{"tenant", "suspend", "umbrella", "--reason", "invoice 4711 is unpaid"},
-	{"ban", "add", "203.0.113.7", "--for", "1h", "--reason", "scanner"},
-	{"allow", "add", "198.51.100.7", "--for", "1h", "--reason", "partner"},
-	{"address-list", "set", "scanners", "--deny", "192.0.2.0/24,2001:db8::/32", "--reason", "feed"},
-	{"rule", "set", "notes", "--route", "all", "--rule", "942100", "--argument", "json.note", "--reason", "a forum"},
-	{"alert-rule", "set", "traffic_low", "off", "--reason", "nobody comes at night"},
-	{"alerts", "silence", "--rule", "p99", "--for", "2h", "--reason", "reindexing"},
-	{"bypass", "on", "--tenant", "globex", "--for", "1h", "--reason", "incident"},
-	{"capture", "start", "acme-500s", "--tenant", "acme", "--status", "5xx", "--for", "15m", "--reason", "ticket"},
+	{"ban", "create", "203.0.113.7", "--for", "1h", "--reason", "scanner"},
+	{"ban", "exception", "create", "198.51.100.7", "--for", "1h", "--reason", "partner"},
+	{"ban", "address-list", "set", "scanners", "--deny", "192.0.2.0/24,2001:db8::/32", "--reason", "feed"},
+	{"waf", "rule", "set", "notes", "--route", "all", "--rule", "942100", "--argument", "json.note", "--reason", "a forum"},
+	{"alert", "rule", "set", "traffic_low", "off", "--reason", "nobody comes at night"},
+	{"alert", "silence", "create", "--rule", "p99", "--for", "2h", "--reason", "reindexing"},
+	{"tenant", "bypass", "create", "--tenant", "globex", "--for", "1h", "--reason", "incident"},
+	{"logs", "capture", "create", "acme-500s", "--tenant", "acme", "--status", "5xx", "--for", "15m", "--reason", "ticket"},
 }
 
 // policyCollections are the collections of the admin API that have these policies.
@@ -220,7 +220,7 @@ func upgradeAClusterFrom(t *testing.T, _ int, released string) {
 			for round, version := range []string{testkit.Sluice(t), released} {
 				testkit.CopyProgram(t, version, binary)
 				for i, m := range f.Nodes {
-					if out, code := cli.Combined(t, "upgrade", "-c", m.Config); code != 0 {
+					if out, code := cli.Combined(t, "reload", "--upgrade", "-c", m.Config); code != 0 {
 						t.Fatalf("exit %d: %s", code, out)
 					}
 					l.AwaitAdmissions(t, 10) // from nodes of both versions
@@ -229,7 +229,7 @@ func upgradeAClusterFrom(t *testing.T, _ int, released string) {
 					}
 					// Nodes of the other version get the policies of this one.
 					address := fmt.Sprintf("203.0.113.%d", round+1)
-					spreads(t, f, address, "ban", "add", address, "--for", "1h", "--reason", "scanner")
+					spreads(t, f, address, "ban", "create", address, "--for", "1h", "--reason", "scanner")
 					if redis { // this cluster also shares a database
 						tier := fmt.Sprintf("tier-%d", round+1)
 						spreads(t, f, tier, "tier", "set", tier, "--requests", "7", "--per", "1h")

@@ -147,7 +147,7 @@ func TestTwoUpgradesAtOnce(t *testing.T) {
 		outs := make(chan string, 2)
 		for range cap(outs) {
 			go func() {
-				out, code := cli.Combined(t, "upgrade", "-c", g.Config)
+				out, code := cli.Combined(t, "reload", "--upgrade", "-c", g.Config)
 				outs <- fmt.Sprintf("exit %d: %s", code, out)
 			}()
 		}

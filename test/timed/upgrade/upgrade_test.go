@@ -211,7 +211,7 @@ func TestUpgradeDuringADrainIsQueued(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 2 { // two concurrent ones, both during the drain
 		wg.Go(func() {
-			out, code := cli.Combined(t, "upgrade", "-c", g.Config)
+			out, code := cli.Combined(t, "reload", "--upgrade", "-c", g.Config)
 			if code != 0 || !strings.Contains(out, "queued: process "+strconv.Itoa(g.PID())) || !strings.Contains(out, "upgraded") {
 				t.Errorf("exit %d: %s", code, out)
 			}
