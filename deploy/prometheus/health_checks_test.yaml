@@ -2,7 +2,7 @@
 rule_files: [rules.yaml]
 evaluation_interval: 1m
 tests:
-  - name: A few customers get 401 beside many health checks. Node b is of 0.5.0, and node c is not ready.
+  - name: A few customers get 401 beside many health checks. Node b gets requests without a route, and node c is not ready.
     interval: 1m
     input_series:
       - {series: 'sluice_requests_total{instance="a",route="r",service="s",class="4xx"}', values: '0+3x20'}
@@ -10,6 +10,7 @@ tests:
       - {series: 'sluice_requests_total{instance="a",route="none",service="none",class="2xx"}', values: '0+180x20'}
       - {series: 'sluice_requests_total{instance="b",route="none",service="none",class="2xx"}', values: '0+180x20'}
       - {series: 'sluice_requests_total{instance="b",route="none",service="none",class="4xx"}', values: '0+1x20'}
+      - {series: 'sluice_unrouted_requests_total{instance="b",route="none",service="none",class="4xx"}', values: '0+1x20'}
       - {series: 'sluice_requests_total{instance="c",route="none",service="none",class="5xx"}', values: '0+180x20'}
     alert_rule_test:
       - eval_time: 15m

@@ -4,7 +4,7 @@
 # only for Prometheus. They need Prometheus 2.42 or later.
 #
 # sluice:api_requests:* are the requests without the health checks that sluice answers itself. Those have the route
-# none and the class 2xx or 5xx. The term for 3xx and 4xx serves nodes of 0.5.0, which lack the third metric.
+# none and the class 2xx or 5xx.
 groups:
   - name: sluice-usual
     interval: 1m
@@ -15,7 +15,6 @@ groups:
         expr: |
           sum (
               rate(sluice_requests_total{route!="none"}[1h])
-            or rate(sluice_requests_total{class=~"3xx|4xx"}[1h])
             or rate(sluice_unrouted_requests_total[1h])
           )
       # The average of this time of day on the days of the last week for which there is data.
@@ -36,21 +35,18 @@ groups:
         expr: |
           sum by (service, route, class) (
               rate(sluice_requests_total{route!="none"}[5m])
-            or rate(sluice_requests_total{class=~"3xx|4xx"}[5m])
             or rate(sluice_unrouted_requests_total[5m])
           )
       - record: sluice:api_requests:increase5m
         expr: |
           sum by (service, route) (
               increase(sluice_requests_total{route!="none"}[5m])
-            or increase(sluice_requests_total{class=~"3xx|4xx"}[5m])
             or increase(sluice_unrouted_requests_total[5m])
           )
       - record: sluice:api_requests:rate1d
         expr: |
           sum (
               rate(sluice_requests_total{route!="none"}[1d] offset 5m)
-            or rate(sluice_requests_total{class=~"3xx|4xx"}[1d] offset 5m)
             or rate(sluice_unrouted_requests_total[1d] offset 5m)
           )
 
@@ -239,7 +235,7 @@ groups:
           runbook_url: 'docs/alerts.md#store_down'
       - alert: SluiceCertificateExpiring
         expr: |
-          min by (name) (label_replace(sluice_alert_signal{kind="certificate"}, "name", "$1", "about", "(.*)") or (sluice_certificate_not_after_seconds - time() and on (instance) sluice_config_info{version=~"v?0[.][0-6][.].*"})) < 604800
+          min by (name) (label_replace(sluice_alert_signal{kind="certificate"}, "name", "$1", "about", "(.*)")) < 604800
         for: 10m
         labels: {severity: ticket, rule: certificate}
         annotations:

@@ -186,12 +186,10 @@ tests:
               command: |-
                 sluice logs --since 15m --route 'r' --status 5xx --grep '"origin":"[^"]*","(duration_ms|outcome":"[^o])'
               runbook_url: "docs/alerts.md#error_rate"
-  # A node of 0.6.0 has only the time at which its certificate expires.
+  # Only the nodes' signal counts, because it leaves out a certificate that is renewed in time.
   - interval: 1m
     input_series:
-      - {series: 'sluice_config_info{instance="1",version="v0.6.0"}', values: '1x20'}
-      - {series: 'sluice_config_info{instance="2",version="v0.7.0"}', values: '1x20'}
-      - {series: 'sluice_certificate_not_after_seconds{instance="1",name="old"}', values: '87300x20'}
+      - {series: 'sluice_alert_signal{instance="1",kind="certificate",about="old"}', values: '87300x20'}
       - {series: 'sluice_certificate_not_after_seconds{instance="2",name="renewed in time"}', values: '87300x20'}
     promql_expr_test:
       - expr: count by (name) (ALERTS{alertname="SluiceCertificateExpiring",alertstate="firing"})

@@ -111,9 +111,7 @@ var prometheusRules = []prometheusRule{
 	{"store_down", "SluiceStoreDown", "count by (engine) (sluice_store_up == 0) BOUND",
 		"{{ $value }} of the nodes cannot use the database ({{ $labels.engine }}), so changes are rejected there", "", false},
 	{"certificate", "SluiceCertificateExpiring",
-		`min by (name) (label_replace(sluice_alert_signal{kind="certificate"}, "name", "$1", "about", "(.*)") or ` +
-			// Versions before 0.7 lack that signal.
-			`(sluice_certificate_not_after_seconds - time() and on (instance) sluice_config_info{version=~"v?0[.][0-6][.].*"})) BOUND`,
+		`min by (name) (label_replace(sluice_alert_signal{kind="certificate"}, "name", "$1", "about", "(.*)")) BOUND`,
 		"the certificate of {{ $labels.name }} or its chain expires in {{ $value | humanizeDuration }}", "", false},
 	{"certificate_expired", "SluiceCertificateExpired", signalOf("sum by (about)", CertificateExpired),
 		"clients get the expired certificate of {{ $labels.about }} from {{ $value }} of the nodes", "", true},
