@@ -19,20 +19,13 @@ var (
 	pathOfPage  = regexp.MustCompile(`(?:^|[^\w/]|\.\./)(docs/[a-zA-Z/-]+\.md(?:#[\w-]+)?)`)
 )
 
-// releasedPaths are the pages that released versions name in the program and in the files that users install.
+// releasedPaths are the pages that the last release names in the program and in the files that users install.
 var releasedPaths = []string{
-	"docs/kubernetes.md", "docs/load-tests.md", "docs/metrics.md", "docs/settings.md", "docs/waf.md",
-	// From 0.4.0 on.
-	"docs/guides/kubernetes.md", "docs/guides/load-tests.md", "docs/guides/waf.md", "docs/reference/metrics.md",
-	"docs/reference/settings.md",
-	// In 0.6.0.
-	"docs/guides/authorization.md", "docs/guides/connections.md", "docs/guides/cost.md", "docs/guides/mcp.md",
+	"docs/guides/authorization.md", "docs/guides/connections.md", "docs/guides/cost.md", "docs/guides/kubernetes.md",
+	"docs/guides/limits.md", "docs/guides/load-tests.md", "docs/guides/logs.md", "docs/guides/mcp.md",
 	"docs/guides/plans.md", "docs/guides/responses.md", "docs/guides/tls.md", "docs/guides/transformation.md",
-	"docs/reference/errors.md", "docs/reference/security.md",
-	// In 0.7.0.
-	"docs/guides/limits.md", "docs/guides/logs.md",
-	// In 0.9.0.
-	"docs/reference/alerts.md",
+	"docs/guides/waf.md", "docs/reference/alerts.md", "docs/reference/errors.md", "docs/reference/metrics.md",
+	"docs/reference/security.md", "docs/reference/settings.md",
 }
 
 // releasedRunbooks are the anchors in docs/alerts.md to which the alerts of released versions link.
