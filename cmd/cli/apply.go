@@ -302,12 +302,9 @@ func (c change) write(ctx context.Context, t *Target, dry bool, want *policyFile
 		return t.Call(ctx, http.MethodDelete, c.path, nil, nil, header...)
 	}
 	body := c.body(dry, want)
-	if tier, isTier := strings.CutPrefix(c.name, "tiers."); isTier {
-		var err error
-		body, err = c.checkedTier(ctx, t, tier)
-		if err != nil {
-			return err
-		}
+	if strings.HasPrefix(c.name, "tiers.") && c.before["side_limits"] != nil {
+		body = members{"side_limits": []any{}} // it tells the node that the file omits mode or by on purpose
+		maps.Copy(body, c.after)
 	}
 	return t.Call(ctx, http.MethodPut, withSwitch(c.path, "dry_run", dry), body, nil, header...)
 }

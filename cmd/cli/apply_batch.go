@@ -34,7 +34,7 @@ func batches(changes []change) iter.Seq[[]change] {
 }
 
 // writeTenants makes several changes of tenants in one call, and reports whether it did. Otherwise the caller makes
-// them one by one: that tells which are wrong, and works with a gateway of an earlier version.
+// them one by one, which tells which of them are wrong.
 func writeTenants(ctx context.Context, t *Target, batch []change, dry bool, want *policyFile) bool {
 	if len(batch) < 2 {
 		return false

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -81,12 +80,12 @@ func readHoldings(ctx context.Context, t *Target, tenant string) (*holdings, err
 		return nil, err
 	}
 	h.Domains, err = listAll[store.DomainReport](ctx, t, withQuery("/api/v1/domains", "tenant", tenant))
-	if err != nil && statusOf(err) != http.StatusNotFound { // earlier gateways have no domains, or no credits
+	if err != nil {
 		return nil, err
 	}
 	var account store.Account
 	err = t.get(ctx, resource("tenants", tenant, "/account"), &account)
-	if err != nil && statusOf(err) != http.StatusNotFound {
+	if err != nil {
 		return nil, err
 	}
 	h.Credits = account.Credits

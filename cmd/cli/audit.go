@@ -62,7 +62,7 @@ func newAudit() *cobra.Command {
 // displayNames returns what to write after an operator's name: the name that the admin UI shows, if it is another.
 func displayNames(ctx context.Context, t *Target) map[string]string {
 	var seen struct{ Items []auditapi.SeenOperator }
-	_ = t.get(ctx, "/api/v1/operators", &seen) // an earlier version knows none
+	_ = t.get(ctx, "/api/v1/operators", &seen) // the entries can be shown without these names
 	names := map[string]string{}
 	for _, o := range seen.Items {
 		if o.Display != o.Name {

@@ -55,12 +55,6 @@ func statusOf(err error) int {
 	return 0
 }
 
-// rejectsParameter reports whether err is about this query parameter, as when an earlier version does not know it.
-func rejectsParameter(err error, name string) bool {
-	e, ok := errors.AsType[*apiError](err)
-	return ok && slices.ContainsFunc(e.Errors, func(f problem.Fault) bool { return f.Parameter == name })
-}
-
 // lacksDatabase reports whether err is that of a node whose cluster has no database, and so no stored policies.
 func lacksDatabase(err error) bool {
 	e, ok := errors.AsType[*apiError](err)

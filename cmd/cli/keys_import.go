@@ -6,15 +6,12 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"sluice/node/admin/keyapi"
 	"sluice/tenant/auth"
-	"sluice/tenant/store"
 )
 
 // maxKeyFile bounds a file with keys, in bytes.
@@ -79,9 +76,6 @@ type keyRun struct {
 	common  members // settings of all keys
 	dry     bool
 	restore bool // revoked keys become valid again
-
-	checked        bool // the gateway has checked the keys
-	alwaysRestores bool // it is of 0.10.0 or earlier, and imports a revoked key like a new one
 }
 
 // check sets the problem, the id and the tenant's id of each key, and whether it exists or was revoked.
@@ -92,6 +86,7 @@ func (r *keyRun) check(keys []oldKey) error {
 	}
 	tenants := map[string]string{} // ids by what the file says
 	ids := map[string]bool{}
+	isFirst := true
 	for i := range keys {
 		k := &keys[i]
 		if k.problem != nil {
@@ -100,13 +95,16 @@ func (r *keyRun) check(keys []oldKey) error {
 		written := k.tenant
 		k.tenant = cmp.Or(tenants[written], written)
 		err := r.send(k, true, tenants[written] != "" || isSet(r.cmd, "create"))
-		if !r.checked && r.cannotCheck(err, k) {
+		hasNoGateway := isFirst && err != nil && statusOf(err) == 0
+		if hasNoGateway && r.dry {
+			fmt.Fprintf(r.cmd.ErrOrStderr(), "only the file was checked, and the gateway may reject more keys: %s\n",
+				inPlainWords(err))
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		r.checked = true
+		isFirst = false
 		if k.id != "" && !k.revoked {
 			tenants[written] = k.tenant
 			k.exists = ids[k.id]
@@ -116,38 +114,18 @@ func (r *keyRun) check(keys []oldKey) error {
 	return nil
 }
 
-// cannotCheck reports whether the first call shows that the gateway is of a version without dry runs of keys, or, in a
-// dry run, that there is no gateway.
-func (r *keyRun) cannotCheck(err error, first *oldKey) bool {
-	if rejectsParameter(first.problem, "dry_run") {
-		first.problem = nil
-		fmt.Fprintln(r.cmd.ErrOrStderr(), "this version of the gateway also imports keys that were revoked there")
-		err = errors.New("it is of an earlier version")
-	} else if err == nil || statusOf(err) != 0 || !r.dry {
-		return false
-	}
-	if r.dry {
-		fmt.Fprintf(r.cmd.ErrOrStderr(), "only the file was checked, and the gateway may reject more keys: %s\n",
-			inPlainWords(err))
-	}
-	return true
-}
-
 // send imports a key, or with dry only has it checked, and notes the result in k. The error is not the key's fault.
 func (r *keyRun) send(k *oldKey, dry, create bool) error {
 	var made keyapi.Key
 	path := withSwitch("/api/v1/keys", "dry_run", dry)
 	path = withSwitch(path, "create", create)
 	path = withSwitch(path, "by_name", !create && isSet(r.cmd, "by-name")) // with create, the id has replaced the name
-	err := r.post(path, k.body(r.common), &made)
+	path = withSwitch(path, "restore_revoked", r.restore)
+	err := r.api.Call(r.cmd.Context(), http.MethodPost, path, k.body(r.common), &made)
 	known, isKnown := knownKey(err)
 	switch {
 	case err == nil:
 		k.id, k.tenant = made.ID, made.Tenant
-		if dry && r.alwaysRestores && !r.restore {
-			k.revoked, err = r.revokedByAudit(k.id)
-		}
-		return err
 	case isKnown && strings.Contains(known, keyapi.KeyStaysRevoked):
 		k.id, _, _ = strings.Cut(known, ".")
 		k.revoked = true
@@ -159,27 +137,6 @@ func (r *keyRun) send(k *oldKey, dry, create bool) error {
 		return err
 	}
 	return nil
-}
-
-// post sends a key. It sends restore_revoked even if that is false, to learn whether the gateway knows the parameter.
-func (r *keyRun) post(path string, body members, made *keyapi.Key) error {
-	if !r.alwaysRestores {
-		const name = "restore_revoked"
-		err := r.api.Call(r.cmd.Context(), http.MethodPost, withQuery(path, name, strconv.FormatBool(r.restore)), body, made)
-		if !rejectsParameter(err, name) {
-			return err
-		}
-		r.alwaysRestores = true
-	}
-	return r.api.Call(r.cmd.Context(), http.MethodPost, path, body, made)
-}
-
-// revokedByAudit reports whether the audit log has the revocation of a key that does not exist.
-func (r *keyRun) revokedByAudit(id string) (bool, error) {
-	var entries struct{ Items []store.Entry }
-	path := withQuery("/api/v1/audit", "kind", store.KindKey, "id", id, "limit", "1000")
-	err := r.api.Call(r.cmd.Context(), http.MethodGet, path, nil, &entries)
-	return slices.ContainsFunc(entries.Items, func(e store.Entry) bool { return e.Before != nil && e.After == nil }), err
 }
 
 // importedKey says what became of a key of the file, or in a dry run what would.
@@ -201,7 +158,7 @@ func (r *keyRun) finish(keys []oldKey) error {
 	for i := range keys {
 		k := &keys[i]
 		if !r.dry && k.problem == nil && !k.exists && !k.revoked {
-			if err := r.send(k, false, r.checked); err != nil {
+			if err := r.send(k, false, true); err != nil {
 				return fmt.Errorf("after %d of %d keys: %w", i, len(keys), err)
 			}
 		}

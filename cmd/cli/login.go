@@ -121,7 +121,7 @@ func (t *Target) tokenByBrowser(ctx context.Context, notes io.Writer) (string, e
 	}
 	err := poll()
 	if statusOf(err) == http.StatusNotFound {
-		return "", fmt.Errorf("%s is no admin listener, or of an earlier version, which needs --with-token", t.base)
+		return "", fmt.Errorf("%s is no admin listener", t.base)
 	}
 	if err != nil {
 		return "", err

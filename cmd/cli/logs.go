@@ -158,10 +158,6 @@ func (l logCall) printFindings(cmd *cobra.Command, q url.Values) error {
 	findings := maps.Clone(q)
 	findings.Set("audit", "false")
 	err := l.print(cmd, findings)
-	if rejectsParameter(err, "audit") {
-		l.api.operator.warn("This node's version cannot leave out operators' changes. Select findings with --kind.")
-		return l.print(cmd, q)
-	}
 	if err != nil || l.follow {
 		return err
 	}

@@ -56,12 +56,8 @@ func printRest(w io.Writer, listed, total int) {
 func previewBan(top int) previewer {
 	return func(ctx context.Context, t *Target, w io.Writer, target string) error {
 		var p banapi.Preview
-		path := withQuery("/api/v1/bans:preview", "target", target)
-		err := t.get(ctx, withQuery(path, "top", topParameter(top)), &p)
-		if rejectsParameter(err, "top") {
-			err = t.get(ctx, path, &p)
-		}
-		if err != nil {
+		path := withQuery("/api/v1/bans:preview", "target", target, "top", topParameter(top))
+		if err := t.get(ctx, path, &p); err != nil {
 			return err
 		}
 		var tenants []string

@@ -84,9 +84,6 @@ func printServices(w io.Writer, list []configapi.Service) {
 
 // heldBy names the callers with the most slots, as in "globex 31, acme 2".
 func heldBy(c configapi.CapacitySeen) string {
-	if c.Holders == nil && c.InFlight > 0 {
-		return "unknown (older version)"
-	}
 	var words []string
 	for _, h := range c.Holders {
 		words = append(words, fmt.Sprintf("%s %d", cmp.Or(h.Tenant, h.Address.String()), h.Slots))

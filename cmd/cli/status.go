@@ -75,13 +75,9 @@ func (t *Target) nodes(ctx context.Context) ([]clusterapi.Node, error) {
 	return result.Nodes, err
 }
 
-// troubles returns the problems of all nodes, or with own only those of the node that is called. Earlier
-// versions do not support it; for them it returns none.
+// troubles returns the problems of all nodes, or with own only those of the node that is called.
 func (t *Target) troubles(ctx context.Context, own bool) ([]trouble, error) {
 	nodes, err := t.nodes(ctx)
-	if statusOf(err) == http.StatusNotFound {
-		return []trouble{}, nil
-	}
 	if own {
 		nodes = slices.DeleteFunc(nodes, func(n clusterapi.Node) bool { return !n.Self })
 	}

@@ -3,7 +3,6 @@ package cli
 import (
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -17,7 +16,7 @@ func printPages(cmd *cobra.Command, a api) {
 		return
 	}
 	alerts, err := listAll[alert.View](cmd.Context(), a.Target, "/api/v1/alerts?state=active")
-	if err != nil && statusOf(err) != http.StatusNotFound {
+	if err != nil {
 		a.operator.warn("The alerts cannot be read, so pages are not shown: " + err.Error())
 	}
 	writePages(cmd.OutOrStdout(), alerts)

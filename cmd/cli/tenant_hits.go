@@ -55,8 +55,7 @@ func printHits(w io.Writer, r *hits.Report, limitName string) {
 			plural(int(r.Unchecked), "charge"))
 	}
 	if len(r.Missing) > 0 {
-		fmt.Fprintf(w, "No hits are known of nodes that have stopped, do not respond, or run 0.7.0 or older: %s.\n",
-			strings.Join(r.Missing, ", "))
+		fmt.Fprintf(w, "No hits are known of nodes that have stopped or do not respond: %s.\n", strings.Join(r.Missing, ", "))
 	}
 }
 

@@ -19,8 +19,8 @@ const (
 	maxNameWidth = 60
 )
 
-// tenantNames returns the names of those tenants that have one, by id. A command must work without them, because 0.7.0
-// does not have the call. So a failure is no error.
+// tenantNames returns the names of those tenants that have one, by id. A command works without them, so a failure is
+// no error.
 func (t *Target) tenantNames(ctx context.Context, ids ...string) map[string]string {
 	names := map[string]string{}
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))

@@ -170,7 +170,7 @@ func tenantAccount(a api) *cobra.Command {
 		for after, more := "", true; more; more = *all && after != "" {
 			var page usageapi.Ledger
 			err := a.get(cmd.Context(), withQuery(resource("tenants", whole.Tenant, "/ledger"), "after", after), &page)
-			if err != nil && statusOf(err) != http.StatusNotFound { // earlier gateways have no ledger
+			if err != nil {
 				return err
 			}
 			whole.Balances = page.Balances

@@ -137,7 +137,7 @@ sluice usage --tenant.`
 func readBans(cmd *cobra.Command, a api, tenant string) *banapi.TenantBans {
 	var b banapi.TenantBans
 	err := a.get(cmd.Context(), resource("tenants", tenant, "/bans"), &b)
-	if b.Incomplete || (err != nil && statusOf(err) != http.StatusNotFound) { // earlier gateways do not tell
+	if b.Incomplete || err != nil {
 		a.operator.warn("Not all access logs were read, so its requests may meet bans that are not shown.")
 	}
 	if len(b.Targets) == 0 && b.Rejected == 0 {

@@ -60,11 +60,6 @@ func tierSet(a view[tenantapi.Tier]) *cobra.Command {
 		if err := a.get(cmd.Context(), path, &now); err != nil && statusOf(err) != http.StatusNotFound {
 			return err
 		}
-		if now.Revision > 0 && len(now.SideLimits) == 0 {
-			if err := checkNoHiddenLimits(cmd.Context(), a.Target, args[0]); err != nil {
-				return err
-			}
-		}
 		limits, err := changeLimits(cmd, limitsOf(&now), patch)
 		if err != nil {
 			return err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"os"
 	"os/signal"
@@ -218,10 +217,6 @@ func fetchTop(ctx context.Context, target *Target, o *topOptions) (*topView, err
 		q.Set("health_checks", "false")
 	}
 	err := target.get(ctx, "/api/v1/live?"+q.Encode(), v)
-	if statusOf(err) == http.StatusUnprocessableEntity { // 0.5.0 does not know the parameter
-		q.Del("health_checks")
-		err = target.get(ctx, "/api/v1/live?"+q.Encode(), v)
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -251,13 +246,13 @@ func fetchTop(ctx context.Context, target *Target, o *topOptions) (*topView, err
 		Items *[]topBan
 		Next  string
 	}{Items: &v.Bans}
-	if err := target.get(ctx, "/api/v1/bans?limit=1000", &bans); err != nil && statusOf(err) != http.StatusNotFound {
+	if err := target.get(ctx, "/api/v1/bans?limit=1000", &bans); err != nil {
 		return nil, err
 	}
 	v.MoreBans = bans.Next != ""
 	alerts := struct{ Items *[]topAlert }{&v.Alerts}
 	err = target.get(ctx, "/api/v1/alerts?limit=1000&state=active", &alerts)
-	if err != nil && statusOf(err) != http.StatusNotFound {
+	if err != nil {
 		return nil, err
 	}
 	v.Degraded, err = target.troubles(ctx, o.node)
