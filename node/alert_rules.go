@@ -1,14 +1,12 @@
 package node
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
 
 	"sluice/conf"
 	"sluice/node/policies"
-	"sluice/node/view"
 	"sluice/tenant/store"
 )
 
@@ -31,13 +29,6 @@ func checkStoredRules(doc *conf.Document) (advice conf.Problems) {
 		}
 	}
 	return advice
-}
-
-// allKnowWidespread reports whether every member has said that it can read a rule with the option widespread.
-func (a *alerts) allKnowWidespread(ctx context.Context) bool {
-	responses, _, missing := a.app.traffic.Ask(ctx, new(view.TrafficRequest), true)
-	isOlder := func(r *view.TrafficResponse) bool { return !r.KnowsWidespread }
-	return len(missing) == 0 && !slices.ContainsFunc(responses, isOlder)
 }
 
 // changedRules returns the conditions of alert rules by name after some objects have changed, or all. A rule that

@@ -228,13 +228,11 @@ func compareWithDay(minute, day *series.Point) (errors, refused float64, known b
 }
 
 // hourRate returns the cluster's requests per second in the hour that starts at began. It returns false
-// when this node has not seen the whole hour, or a node has counted health checks as requests in it.
+// when this node has not seen the whole hour.
 func (a *alerts) hourRate(ctx context.Context, began time.Time) (float64, bool) {
 	now := time.Now()
 	back := now.Sub(began)
-	responses, _, _ := a.app.traffic.Ask(ctx, new(view.TrafficRequest), true)
-	hasChecks := slices.ContainsFunc(responses, func(r *view.TrafficResponse) bool { return r.ChecksKnown < back })
-	if hasChecks || a.app.traffic.Store.Covered(now, back) < back {
+	if a.app.traffic.Store.Covered(now, back) < back {
 		return 0, false
 	}
 	scope := liveapi.Scope{Cluster: true, NoHealthChecks: true}

@@ -294,7 +294,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		background("limits' health", a.watchLimits, time.Second),
 		background("other health checks", a.watchTrouble, time.Second),
 		background("use of quotas", func(ctx context.Context) error {
-			return a.tenancy.FollowQuotaUse(ctx, a.cluster, a.metrics.Live())
+			return a.tenancy.FollowQuotaUse(ctx, a.metrics.Live())
 		}, time.Second),
 		background("ledgers", a.keepLedgers, time.Second),
 		background("tenants", a.tenancy.Run, time.Second),

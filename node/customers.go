@@ -33,7 +33,7 @@ func (a *app) keepCustomers(ctx context.Context) error {
 }
 
 // countCustomers takes the census of the cluster. states are the nodes' responses with their state. The reports have a
-// request of their own, so that they fit a message. Nodes of 0.9.0 send none.
+// request of their own, so that they fit a message.
 func (a *alerts) countCustomers(ctx context.Context, states []*view.TrafficResponse) (_ *alert.Customers, isWhole bool) {
 	watch := a.app.customers
 	q := watch.Query(time.Now(), a.HasOutage())

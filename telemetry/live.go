@@ -25,8 +25,8 @@ type Live struct {
 	checks     *liveBlock
 	checkStore *series.Store
 
-	// Requests whose clients gave up are counted a second time here. They have their own store, because 0.9.0 cannot
-	// take over a store with their kind of series.
+	// Requests whose clients gave up are counted a second time here. They have their own store, which is a part
+	// of its own in the handover.
 	gaveUp      *liveBlock
 	gaveUpStore *series.Store
 

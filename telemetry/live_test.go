@@ -213,6 +213,6 @@ func TestClientsThatGaveUpHaveTheirOwnSeries(t *testing.T) {
 		t.Errorf("%d gave up, of %d with 4xx; want 2 of 4", gaveUp.Requests(), total.Classes[series.Class4xx])
 	}
 	if names := m.Live().Store().Keys(series.GaveUp); len(names) > 0 {
-		t.Error("the series is in the store that 0.9.0 takes over")
+		t.Error("the series is in the main store, too")
 	}
 }

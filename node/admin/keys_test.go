@@ -135,7 +135,7 @@ func anImportUndoesNoRevocationOrRotation(t *testing.T, s *fixture) {
 			end(first.ID)
 			for _, query := range []string{"", "?dry_run=true", "?restore_revoked=false"} {
 				said := expect(t, importing(query, again), 409)
-				// The command line of 0.10.0 stops at any other conflict.
+				// The command line stops at any other conflict.
 				isKnown := strings.Contains(said, `"This key exists already, with the id `+first.ID+".")
 				if !isKnown || strings.Contains(said, "stays revoked") == (how == "rotation") {
 					t.Errorf("%s, with %q: %s", text, query, said)

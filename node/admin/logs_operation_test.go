@@ -1,9 +1,7 @@
 package admin
 
 import (
-	"context"
 	"fmt"
-	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -12,20 +10,6 @@ import (
 
 	"sluice/node/admin/logapi"
 )
-
-// withoutOperations returns a node that ignores operations in a query, as 0.8.0 does.
-func withoutOperations(n logapi.Node) logapi.Node {
-	return logapi.Node{Name: n.Name, Search: func(ctx context.Context, q logapi.Query) (*logapi.Slice, error) {
-		q.Conditions = maps.Clone(q.Conditions)
-		q.Conditions.Del("operation")
-		slice, err := n.Search(ctx, q)
-		if err == nil && slice.Counts != nil {
-			slice.Counts.KnowsOperations = false
-			delete(slice.Counts.By, "operation")
-		}
-		return slice, err
-	}}
-}
 
 func TestRequestsAreSelectedAndCountedByOperation(t *testing.T) {
 	var log strings.Builder
@@ -38,8 +22,8 @@ func TestRequestsAreSelectedAndCountedByOperation(t *testing.T) {
 	s, _ := newServer(t, new(bool))
 	s.logNodes = func() []logapi.Node {
 		return []logapi.Node{
-			memoryNode{name: "new", text: log.String()}.node(),
-			withoutOperations(memoryNode{name: "old", text: log.String()}.node()),
+			memoryNode{name: "gw-1", text: log.String()}.node(),
+			memoryNode{name: "gw-2", text: log.String()}.node(),
 		}
 	}
 	filter := "operation=" + url.QueryEscape("GET /items/{id}")
@@ -47,7 +31,7 @@ func TestRequestsAreSelectedAndCountedByOperation(t *testing.T) {
 	if len(page.Items) != 4 {
 		t.Errorf("lines %s, want two of each node", page.Items)
 	}
-	for query, want := range map[string]string{filter: "2 [old]", "by=operation": "4 [old]", "by=route": "8 []"} {
+	for query, want := range map[string]string{filter: "4 []", "by=operation": "8 []", "by=route": "8 []"} {
 		counts := get[logapi.Summary](t, s, "/api/v1/requests:count?"+query)
 		if got := fmt.Sprint(counts.Total.Requests, counts.Missing); got != want {
 			t.Errorf("%s: the requests and the missing nodes are %s, want %s", query, got, want)
@@ -57,7 +41,7 @@ func TestRequestsAreSelectedAndCountedByOperation(t *testing.T) {
 	for _, item := range get[logapi.Summary](t, s, "/api/v1/requests:count?by=operation").By["operation"] {
 		got = append(got, fmt.Sprint(item.Value, " ", item.Requests))
 	}
-	if want := []string{"GET /items/{id} 2", "GET /items/{id}/parts 1"}; !slices.Equal(got, want) {
+	if want := []string{"GET /items/{id} 4", "GET /items/{id}/parts 2"}; !slices.Equal(got, want) {
 		t.Errorf("operations %q, want %q", got, want)
 	}
 }

@@ -104,6 +104,7 @@ func TestPoliciesHoldOnBothDatabases(t *testing.T) {
 		{"lists of tenants are paged, filtered and sorted", listsOfTenantsArePaged},
 		{"concurrent operators do not undo each other", operatorsAtOnceDoNotUndoEachOther},
 		{"tiers are seeded by the file", tiersAreSeededByTheFile},
+		{"a side limit becomes a quota only on purpose", aSideLimitBecomesAQuotaOnlyOnPurpose},
 		{"a preview checks its tier", aPreviewChecksItsTier},
 		{"changes name their losses", changesNameTheirLosses},
 		{"limits are counted by the calendar", limitsAreCountedByTheCalendar},

@@ -31,6 +31,17 @@ func tiersAreSeededByTheFile(t *testing.T, s *fixture) {
 	expect(t, ask(t, s, "DELETE", "/api/v1/tiers/gold", asAdmin), 204)
 }
 
+func aSideLimitBecomesAQuotaOnlyOnPurpose(t *testing.T, s *fixture) {
+	const path, limits = "/api/v1/tiers/silver", `"limits":[{"requests":100},{"name":"user","requests":3,"per":"1m"`
+	expect(t, send(t, s, "PUT", path, asAdmin, "{"+limits+`,"by":"subject"}]}`), 201)
+	got := expect(t, send(t, s, "PUT", path, asAdmin, "{"+limits+"}]}"), 422)
+	if !strings.Contains(got, "on the whole tenant") {
+		t.Error(got)
+	}
+	expect(t, send(t, s, "PUT", path, asAdmin, "{"+limits+`}],"side_limits":[]}`), 200)
+	expect(t, ask(t, s, "DELETE", path, asAdmin), 204)
+}
+
 func aPreviewChecksItsTier(t *testing.T, s *fixture) {
 	for _, c := range []struct {
 		query, body string

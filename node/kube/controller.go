@@ -142,7 +142,6 @@ func (c *Controller) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
-			c.state.outdated = true // an earlier release may read the file next
 			c.save()
 			return nil
 		case e := <-events:

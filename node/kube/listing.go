@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"sync"
 
@@ -85,13 +84,7 @@ func (l *listing) fetch(ctx context.Context, client *apiserver.Client) error {
 	if err := l.read(ctx, client, guardKinds, nil); err != nil {
 		return err
 	}
-	err := l.read(ctx, client, routeKinds, l.single)
-	if apiserver.Status(err) == http.StatusForbidden && l.single != nil { // the role of earlier charts lacks get
-		l.kinds = append(l.kinds, l.single[0].Kind)
-		l.single = nil
-		return l.read(ctx, client, routeKinds, nil)
-	}
-	return err
+	return l.read(ctx, client, routeKinds, l.single)
 }
 
 // read lists those of the kinds that the listing covers, and reads single objects.

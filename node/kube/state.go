@@ -23,7 +23,7 @@ type stateFile struct {
 }
 
 // changesKind is the kind of a record with several changes. They are one line, so that a crash cannot leave a route
-// without its Namespace or the route that it has replaced. Earlier releases skip it, and get an older state.
+// without its Namespace or the route that it has replaced.
 const changesKind = "Changes"
 
 // record says what an object is now.

@@ -165,8 +165,7 @@ func (r *Rivals) decide(ctx context.Context, own uint64, s sighting) {
 	r.lastSeen = time.Now()
 }
 
-// findInCluster asks the other members for their numbers. A member of an earlier version does not respond, so nothing
-// is retired while there is one.
+// findInCluster asks the other members for their numbers. Nothing is retired while a member does not respond.
 func (r *Rivals) findInCluster(ctx context.Context, doc *conf.Document, own uint64) (s sighting) {
 	for _, entry := range r.numbers.replicated.List(Kind) {
 		s.newest = max(s.newest, revisionOf(entry))

@@ -42,7 +42,7 @@ func (v *Cluster) Credits(ctx context.Context, tenant string, credits []store.Cr
 
 // ReadSpent implements [account.Saver.Read].
 func (t *Tenancy) ReadSpent(ctx context.Context, keys []limiter.RuleKey) (readings []account.Reading) {
-	sums, _, _, err := t.counts(ctx, keys)
+	sums, _, err := t.counts(ctx, keys)
 	if err != nil {
 		return nil
 	}

@@ -15,7 +15,6 @@ import (
 )
 
 // bansTopic is the topic for requests between nodes about bans in force and suspects of the detector.
-// Versions that do not know it do not respond.
 const bansTopic = "bans"
 
 // BanNodes finds out on which nodes a ban is in force, and collects the suspects of all detectors.

@@ -64,7 +64,7 @@ func (t *Tenancy) updateBudgetUse(ctx context.Context) {
 			}
 		}
 	}
-	used, _, _, err := t.used(ctx, keys)
+	used, _, err := t.used(ctx, keys)
 	if err != nil {
 		return
 	}

@@ -91,7 +91,7 @@ func (v *Cluster) fill(s *clusterapi.Status, n *cluster.Node) {
 	s.Address = n.Addr().String()
 	s.Dropped = stats.Dropped
 	s.Replicated = stats.Replicated.Live
-	s.ReplicatedAlias = s.Replicated
+	s.Facts = s.Replicated
 	s.Gossip = clusterapi.GossipTraffic{
 		BytesIn: stats.BytesIn, BytesOut: stats.BytesOut, LagMS: milliseconds(stats.Lag),
 	}
@@ -112,7 +112,7 @@ func (v *Cluster) limits() clusterapi.LimitsStatus {
 	s := clusterapi.LimitsStatus{
 		Authority: c.Authority, Term: c.TermID, Ready: c.Ready, Fenced: c.Fenced, Keys: c.Keys, Tables: c.Tables,
 		Takes: c.Takes, Reports: c.Reports, Recalls: c.Recalls, Reclaims: c.Reclaimed,
-		Epoch: c.TermID, TablesAlias: c.Tables,
+		Epoch: c.TermID, Books: c.Tables,
 	}
 	if r := v.d.Config.Redis; r != nil {
 		s.Redis = &clusterapi.RedisStatus{

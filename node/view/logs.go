@@ -11,7 +11,7 @@ import (
 	"sluice/node/member"
 )
 
-// Topics for requests between nodes about their logs. Versions that do not know them do not respond.
+// Topics for requests between nodes about their logs.
 const (
 	logsTopic    = "logs"
 	logTailTopic = "logs onward" // new lines

@@ -55,11 +55,11 @@ func (t *Tenancy) surelyUsed(ctx context.Context, keys []limiter.RuleKey) (used 
 	if !t.d.Limits.Shared() {
 		return t.d.Limits.Uses(ctx, keys)
 	}
-	earlier, _, _, err := t.counts(ctx, keys)
+	earlier, _, err := t.counts(ctx, keys)
 	if err != nil {
 		return nil, err
 	}
-	later, _, _, err := t.counts(ctx, keys)
+	later, _, err := t.counts(ctx, keys)
 	for i := range later {
 		used = append(used, surelyUsedOf(earlier[i], later[i]))
 	}

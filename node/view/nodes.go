@@ -19,7 +19,7 @@ func distinct(names []string) []string { return slices.Compact(slices.Sorted(sli
 
 // Nodes returns the state of every node of the cluster, sorted by name.
 func (t *Traffic) Nodes(ctx context.Context) []clusterapi.Node {
-	responses, responding, _ := t.Ask(ctx, &TrafficRequest{Node: true}, true)
+	responses, _, _ := t.Ask(ctx, &TrafficRequest{Node: true}, true)
 	responded, lost := map[string]*clusterapi.Node{}, map[string]clusterapi.Node{}
 	for _, response := range responses {
 		if response.Node != nil {
@@ -38,7 +38,7 @@ func (t *Traffic) Nodes(ctx context.Context) []clusterapi.Node {
 	for _, m := range t.member.Members() {
 		delete(lost, m.Name)
 		if !m.Self {
-			list = append(list, nodeOf(&m, responded[m.Name], slices.Contains(responding, m.Name)))
+			list = append(list, nodeOf(&m, responded[m.Name]))
 		}
 	}
 	delete(lost, self.Name)
@@ -48,7 +48,7 @@ func (t *Traffic) Nodes(ctx context.Context) []clusterapi.Node {
 }
 
 // nodeOf returns the state of another member: its own report or, without one, what the gossip knows.
-func nodeOf(m *cluster.Member, reported *clusterapi.Node, responded bool) clusterapi.Node {
+func nodeOf(m *cluster.Member, reported *clusterapi.Node) clusterapi.Node {
 	n := clusterapi.Node{
 		Name: m.Name, Address: m.Address.String(), Since: m.Since.UTC().Truncate(time.Second), Version: m.Version,
 		Reasons: []telemetry.Reason{}, Degraded: []telemetry.Reason{},
@@ -68,8 +68,6 @@ func nodeOf(m *cluster.Member, reported *clusterapi.Node, responded bool) cluste
 		n.Config = reported.Config
 		n.Reasons = api.NotNil(reported.Reasons)
 		n.Degraded = api.NotNil(reported.Degraded)
-	case responded:
-		n.State = clusterapi.NodeAlive
 	default:
 		n.State, n.Since = clusterapi.NodeSilent, m.Heard.UTC().Truncate(time.Second)
 		because("it did not respond within a second: it has just ended, hangs, or is overloaded")
@@ -80,7 +78,7 @@ func nodeOf(m *cluster.Member, reported *clusterapi.Node, responded bool) cluste
 // deadNodes returns the members that have failed.
 func deadNodes(g *member.Membership) (list []clusterapi.Node) {
 	for _, m := range g.Dead() {
-		list = append(list, nodeOf(&m, nil, false))
+		list = append(list, nodeOf(&m, nil))
 	}
 	return list
 }

@@ -55,7 +55,7 @@ func (v *Cluster) Quota(ctx context.Context, tenant, tier, route string) (cluste
 	s.Used = h.Used
 	s.Leased = h.Held
 	s.Owner, s.Replica = v.nameOf(h.Owner), v.nameOf(h.Replica)
-	s.OwnerAlias, s.ReplicaAlias = s.Owner, s.Replica
+	s.Home, s.Standby = s.Owner, s.Replica
 	s.Free = max(0, h.Limit-h.Used-h.Held)
 	for _, n := range h.Nodes {
 		s.Nodes = append(s.Nodes, clusterapi.Allocation{

@@ -19,26 +19,23 @@ import (
 const countsEach = 8192
 
 // used returns how much of each bucket is used, on all nodes together. missing are the nodes that did not respond:
-// the numbers lack their last few requests. When older is true, some nodes are of a version that cannot tell what it
-// has not reported, which may be much.
-func (t *Tenancy) used(
-	ctx context.Context, buckets []limiter.RuleKey,
-) (used []int64, missing []string, older bool, err error) {
+// the numbers lack their last few requests.
+func (t *Tenancy) used(ctx context.Context, buckets []limiter.RuleKey) (used []int64, missing []string, err error) {
 	if !t.d.Limits.Shared() {
 		used, err = t.d.Limits.Uses(ctx, buckets)
-		return used, nil, false, err
+		return used, nil, err
 	}
-	sums, missing, older, err := t.counts(ctx, buckets)
+	sums, missing, err := t.counts(ctx, buckets)
 	for _, sum := range sums {
 		used = append(used, usedOf(sum))
 	}
-	return used, missing, older, err
+	return used, missing, err
 }
 
 // counts is used for limits that nodes share, with the parts of each number.
 func (t *Tenancy) counts(
 	ctx context.Context, buckets []limiter.RuleKey,
-) (sums []limiter.Count, missing []string, older bool, err error) {
+) (sums []limiter.Count, missing []string, err error) {
 	missing = recentlyDead(t.d.Member)
 	for part := range slices.Chunk(buckets, countsEach) {
 		keys := make([]limiter.Key, len(part))
@@ -48,17 +45,17 @@ func (t *Tenancy) counts(
 		// Redis comes first, so that no use counts as reported and as unreported.
 		inRedis, err := t.d.Limits.CountsInRedis(ctx, keys)
 		if err != nil {
-			return nil, nil, false, err
+			return nil, nil, err
 		}
 		responses, names := t.topic.Ask(ctx, &tenancyRequest{Counts: keys})
 		missing = append(missing, names...)
 		all := [][]limiter.Count{inRedis}
 		for _, a := range responses {
-			all, older = append(all, a.Counts), older || len(a.Counts) != len(keys)
+			all = append(all, a.Counts)
 		}
 		sums = append(sums, sumCounts(len(keys), all)...)
 	}
-	return sums, distinct(missing), older, ctx.Err()
+	return sums, distinct(missing), ctx.Err()
 }
 
 // deadMissingFor is how long the numbers name a dead member as missing. It may only be cut off, and spend its own
@@ -100,16 +97,16 @@ func usedOf(sum limiter.Count) int64 { return max(sum.Own, sum.Table+sum.Unrepor
 const quotaUseInterval = 5 * time.Second
 
 // FollowQuotaUse updates the metrics of tenants' usage until ctx ends.
-func (t *Tenancy) FollowQuotaUse(ctx context.Context, v *Cluster, live *telemetry.Live) error {
+func (t *Tenancy) FollowQuotaUse(ctx context.Context, live *telemetry.Live) error {
 	for range wait.Ticks(ctx, quotaUseInterval) {
-		t.updateQuotaUse(ctx, v, live)
+		t.updateQuotaUse(ctx, live)
 		t.updateBudgetUse(ctx)
 	}
 	return nil
 }
 
 // updateQuotaUse updates the metrics once. When the numbers cannot be read, the last ones stay.
-func (t *Tenancy) updateQuotaUse(ctx context.Context, v *Cluster, live *telemetry.Live) {
+func (t *Tenancy) updateQuotaUse(ctx context.Context, live *telemetry.Live) {
 	ctx, cancel := context.WithTimeout(ctx, quotaUseInterval)
 	defer cancel()
 	quotaOf := t.d.Gateway.TenantQuotas()
@@ -120,15 +117,12 @@ func (t *Tenancy) updateQuotaUse(ctx context.Context, v *Cluster, live *telemetr
 			tenants, buckets = append(tenants, c), append(buckets, q.RuleKey)
 		}
 	}
-	used, _, older, err := t.used(ctx, buckets)
+	used, _, err := t.used(ctx, buckets)
 	if err != nil {
 		return
 	}
 	for i, c := range tenants {
-		q, ok := quotaOf(c.Tenant, c.Tier)
-		if older && ok {
-			used[i] = max(used[i], v.counted(ctx, q).Used)
-		}
+		q, _ := quotaOf(c.Tenant, c.Tier)
 		if ctx.Err() == nil {
 			live.SetQuotaUsed(c.Tenant, q.Used(used[i]), q.Size)
 		}

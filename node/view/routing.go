@@ -35,18 +35,15 @@ type servicesRequest struct{}
 type servicesResponse struct {
 	Services   []upstream.ServiceStatus     `json:"services"`
 	Capacities map[string]inflight.Stats    `json:"capacities,omitempty"` // of the services that have one
-	Holders    map[string][]inflight.Holder `json:"holders,omitempty"`    // likewise; nodes up to 0.7.0 send none
+	Holders    map[string][]inflight.Holder `json:"holders,omitempty"`    // likewise
 }
 
 // maxHolders is how many callers a node names for each service.
 const maxHolders = 5
 
-// holdersOf returns the callers with the most slots of a service, or nil if the node does not tell.
+// holdersOf returns the callers with the most slots of a service.
 func (r *servicesResponse) holdersOf(service string) []configapi.Holder {
-	reported, ok := r.Holders[service]
-	if !ok {
-		return nil
-	}
+	reported := r.Holders[service]
 	holders := make([]configapi.Holder, len(reported))
 	for i, h := range reported {
 		holders[i] = configapi.Holder(h)

@@ -331,7 +331,7 @@ func (t *Tenancy) fill(ctx context.Context, u *usageapi.TenantUsages, all map[st
 		u.Tenants = append(u.Tenants, one)
 	}
 	// The nodes have counted only their own requests since they started.
-	used, missing, _, err := t.used(ctx, buckets)
+	used, missing, err := t.used(ctx, buckets)
 	if err != nil {
 		missing = []string{"the authority of the quotas"}
 	}

@@ -45,16 +45,16 @@ func NewTraffic(node string, live *telemetry.Live, customers *outage.Watch, g *m
 type TrafficRequest struct {
 	Windows []time.Duration `json:"windows,omitempty"`
 	Skip    time.Duration   `json:"skip,omitempty"`  // the last part of each window, which is left out
-	Kinds   []series.Kind   `json:"kinds,omitempty"` // of the series in Windows; none: all, which earlier versions send
+	Kinds   []series.Kind   `json:"kinds,omitempty"` // of the series in Windows; none: all
 	History *historyRequest `json:"history,omitempty"`
 	Signals bool            `json:"signals,omitempty"`
 	Hits    bool            `json:"hits,omitempty"`
 	Totals  []time.Duration `json:"totals,omitempty"` // windows for which only the total of all requests is needed
 	Node    bool            `json:"node,omitempty"`   // asks for the node's state
 
-	NoHealthChecks bool `json:"no_checks,omitempty"` // 0.5.0 ignores it
+	NoHealthChecks bool `json:"no_checks,omitempty"`
 
-	Customers *outage.Query `json:"customers,omitempty"` // 0.9.0 ignores it
+	Customers *outage.Query `json:"customers,omitempty"`
 }
 
 type historyRequest struct {
@@ -66,25 +66,26 @@ type historyRequest struct {
 // TrafficResponse has a report for each requested window, in the order of the request.
 type TrafficResponse struct {
 	Windows []*series.Report `json:"windows,omitempty"`
-	Skip    time.Duration    `json:"skip,omitempty"` // that of the request; earlier versions ignore it
+	Skip    time.Duration    `json:"skip,omitempty"` // that of the request; 0.11.0 drops a response without it
 	History []series.Step    `json:"history,omitempty"`
 	Signals []alert.Signal   `json:"signals,omitempty"`
 
 	Hits   map[string]uint64 `json:"hits,omitempty"`
 	Totals [][]byte          `json:"totals,omitempty"`
-	Node   *clusterapi.Node  `json:"node,omitempty"` // nil from versions without it
+	Node   *clusterapi.Node  `json:"node,omitempty"`
 	Lost   []clusterapi.Node `json:"lost,omitempty"`
-
-	ChecksKnown time.Duration `json:"checks_known,omitempty"` // see [Traffic.checksKnown]; 0 from 0.5.0
 
 	Customers *outage.Report `json:"customers,omitempty"`
 
-	KnowsWidespread bool `json:"knows_widespread,omitempty"` // 0.10.0 drops an alert rule with that option
+	// Only nodes of 0.11.0 read these. Without them, such a node learns no usual traffic, and refuses to store an alert
+	// rule with the option widespread.
+	ChecksKnown     time.Duration `json:"checks_known,omitempty"`     // always a day
+	KnowsWidespread bool          `json:"knows_widespread,omitempty"` // always true
 }
 
 func (t *Traffic) local(_ context.Context, q *TrafficRequest) *TrafficResponse {
 	now := time.Now().Truncate(time.Second) // the data up to this second is complete
-	a := &TrafficResponse{Skip: q.Skip, ChecksKnown: t.checksKnown(now), KnowsWidespread: true}
+	a := &TrafficResponse{Skip: q.Skip, ChecksKnown: 24 * time.Hour, KnowsWidespread: true}
 	checks := t.checks
 	if q.NoHealthChecks {
 		checks = new(series.Store)
@@ -96,9 +97,6 @@ func (t *Traffic) local(_ context.Context, q *TrafficRequest) *TrafficResponse {
 		a.Windows = append(a.Windows, report)
 	}
 	for _, d := range q.Totals {
-		if q.NoHealthChecks { // totals are compared with each other, and a past with health checks would look better
-			d = min(d, a.ChecksKnown)
-		}
 		var p series.Point
 		t.Store.Window(&p, series.Key{Kind: series.Total}, now, d)
 		checks.Window(&p, series.Key{Kind: series.Total}, now, d)
@@ -124,15 +122,6 @@ func (t *Traffic) local(_ context.Context, q *TrafficRequest) *TrafficResponse {
 	return a
 }
 
-// checksKnown returns how far back Store is free of health checks: a day, or since it was taken over from 0.5.0.
-func (t *Traffic) checksKnown(now time.Time) time.Duration {
-	const day = 24 * time.Hour
-	if known := t.checks.Covered(now, day); known < t.Store.Covered(now, day) {
-		return known
-	}
-	return day
-}
-
 // Ask asks this node and, with others set, all other nodes. It returns the responses that arrive in time.
 func (t *Traffic) Ask(
 	ctx context.Context, q *TrafficRequest, others bool,
@@ -143,7 +132,7 @@ func (t *Traffic) Ask(
 	}
 	replies, missing := t.topic.AskOthers(ctx, q)
 	for name, a := range replies {
-		if len(a.Windows) != len(q.Windows) || a.Skip != q.Skip {
+		if len(a.Windows) != len(q.Windows) {
 			missing = append(missing, name)
 			continue
 		}

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/internal/must"
 	"sluice/telemetry/series"
 )
 
@@ -21,36 +22,32 @@ func TestUnreadableHistoriesNameTheOthers(t *testing.T) {
 	}
 }
 
-// TestAPastWithHealthChecksIsNotComparedWith: 0.5.0 hands over series that include health checks. Beside them, the
-// customers' usual share of 4xx would look like a rise.
-func TestAPastWithHealthChecksIsNotComparedWith(t *testing.T) {
+func TestTotalsHaveHealthChecksUnlessTheyAreLeftOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		traffic := &Traffic{Store: series.New(series.Defaults), checks: series.New(series.Defaults), gaveUp: series.New(series.Defaults)}
-		add := func(to *series.Store, requests uint64) {
+		traffic := newIdleTraffic()
+		for store, requests := range map[*series.Store]uint64{traffic.Store: 5, traffic.checks: 60} {
 			var p series.Point
 			p.Classes[series.Class2xx] = requests
-			to.Add(time.Now().Unix(), series.Key{Kind: series.Total}, &p)
+			store.Add(time.Now().Unix(), series.Key{Kind: series.Total}, &p)
 		}
-		want := func(noChecks bool, requests uint64, known time.Duration) {
-			t.Helper()
+		time.Sleep(time.Minute)
+		for noChecks, want := range map[bool]uint64{true: 5, false: 65} {
 			a := traffic.local(t.Context(), &TrafficRequest{Totals: []time.Duration{24 * time.Hour}, NoHealthChecks: noChecks})
 			var p series.Point
-			if err := p.Add(a.Totals[0]); err != nil || p.Requests() != requests || a.ChecksKnown != known {
-				t.Errorf("%d requests, known for %v, %v; want %d and %v", p.Requests(), a.ChecksKnown, err, requests, known)
+			if err := p.Add(a.Totals[0]); err != nil || p.Requests() != want {
+				t.Errorf("%d requests, %v; want %d", p.Requests(), err, want)
 			}
 		}
-		add(traffic.Store, 1000)
-		time.Sleep(3 * time.Hour) // then comes the upgrade
-		add(traffic.Store, 5)
-		add(traffic.checks, 60)
-		time.Sleep(2 * time.Hour)
-		want(true, 5, 2*time.Hour)
-		want(false, 1065, 2*time.Hour)
-
-		traffic = &Traffic{Store: series.New(series.Defaults), checks: series.New(series.Defaults), gaveUp: series.New(series.Defaults)} // a fresh start
-		add(traffic.Store, 5)
-		add(traffic.checks, 60)
-		time.Sleep(time.Minute)
-		want(true, 5, 24*time.Hour)
 	})
+}
+
+func TestAResponseHasWhatTheLastReleaseExpectsOfAnEqualNode(t *testing.T) {
+	got := string(must.JSON(newIdleTraffic().local(t.Context(), &TrafficRequest{Skip: time.Second})))
+	if want := `{"skip":1000000000,"checks_known":86400000000000,"knows_widespread":true}`; got != want {
+		t.Errorf("the response is %s, want %s", got, want)
+	}
+}
+
+func newIdleTraffic() *Traffic {
+	return &Traffic{Store: series.New(series.Defaults), checks: series.New(series.Defaults), gaveUp: series.New(series.Defaults)}
 }

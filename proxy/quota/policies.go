@@ -101,22 +101,11 @@ func (c *PolicyCompiler) UseTiers(
 		if err != nil && before != nil && before.tiers[name] != nil {
 			tiers[name] = before.tiers[name]
 		}
-		if err == nil && t.SideLimits == nil && before != nil && before.tiers[name] != nil {
-			c.warnOfLostSideLimits(before.tiers[name].Tier)
-		}
 		if inFile != nil && !inFile.HasLimitsOf(tiers[name].Tier) {
 			l.OverriddenTiers = append(l.OverriddenTiers, name)
 		}
 	}
 	l.useTiers(tiers)
-}
-
-// warnOfLostSideLimits logs the side limits that a stored tier no longer has. A node of 0.7.0 drops them when it changes
-// the tier, and cannot warn of that itself.
-func (c *PolicyCompiler) warnOfLostSideLimits(was *plan.Tier) {
-	for _, l := range (plan.Input{Tier: was}).SideLimits() {
-		c.Limits.node.Log.Warn("a tier has lost a shadow limit or a limit for each user", "tier", was.Name, "limit", l.Name)
-	}
 }
 
 // warnOfUnusedLimits logs the limits of an operator's tier whose unit or route the configuration no longer has.

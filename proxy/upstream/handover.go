@@ -41,14 +41,13 @@ func (r *Registry) Export() []byte {
 	defer r.mu.Unlock()
 	h := handover{Version: handoverVersion}
 	for _, e := range r.inUse {
-		// Versions that know no addresses use the last entry of a URL, so that one stands for the whole URL.
 		for _, x := range e.addressEndpoints() {
 			if x != e && !x.mayReachOther() {
 				h.Endpoints = append(h.Endpoints, x.health())
 			}
 		}
 		whole := e.bestAddress().health()
-		whole.Address = ""
+		whole.Address = "" // this entry stands for the whole URL
 		h.Endpoints = append(h.Endpoints, whole)
 	}
 	return must.JSON(h)

@@ -32,7 +32,7 @@ const (
 	notifiedKind = "alert-told" // key: that of the receiver, "/", that of the alert
 	silenceKind  = "alert-silence"
 	evidenceKind = "alert-evidence"
-	baselineKind = "alert-baseline" // key: the hour; "alert-usual" of 0.5.0 includes health checks
+	baselineKind = "alert-baseline" // key: the hour; stored entries of the kind "alert-usual" include health checks
 )
 
 // Options are what an evaluator needs.

@@ -149,7 +149,7 @@ func TestANodeWithoutAMajorityNamesItself(t *testing.T) {
 func TestLostCountsPageOnceAndOtherComponentsDoNot(t *testing.T) {
 	var sent []string
 	for _, a := range firingAfter(&Measurements{Signals: []Signal{
-		{Degraded, map[string]string{"what": "limits lost"}, 2}, // as 0.9.0 sends it
+		{Degraded, map[string]string{"what": "limits lost"}, 2},
 		{Degraded, map[string]string{"what": "geoip"}, 1},
 	}}) {
 		if a.Cause == "" {

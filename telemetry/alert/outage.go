@@ -91,7 +91,7 @@ func (a *Alert) aboutCustomers() string {
 	switch {
 	case a.Kind != Outage:
 		return ""
-	case c == nil: // a node of 0.9.0 has ended the alert
+	case c == nil: // the stored history has such alerts from 0.9.0
 		return percent(a.Value) + " of the customers that are usually answered get no answer"
 	}
 	text := fmt.Sprintf("%d of %d customers that are usually answered get no answer", c.CutOff, c.Voters)

@@ -4,7 +4,7 @@ import "testing"
 
 func TestAnAlertNamesOutliers(t *testing.T) {
 	c := newOutliers([]Signal{
-		{Kind: "node_errors", Labels: map[string]string{"node": "gw-2"}, Value: 90}, // from 0.8.0
+		{Kind: "node_errors", Labels: map[string]string{"node": "gw-2"}, Value: 90}, // an unknown kind
 		{Kind: UpstreamErrors, Labels: map[string]string{"service": "pay", "upstream": "http://p"}, Value: 500},
 		{Kind: UpstreamErrors, Labels: map[string]string{"service": "items", "upstream": "http://i"}, Value: 40},
 		{Kind: AddressAttacks, Labels: map[string]string{"address": "203.0.113.7"}, Value: 0},

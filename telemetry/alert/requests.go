@@ -48,7 +48,7 @@ func fieldPattern(field, name string) string {
 	return regexp.QuoteMeta(`"` + field + `":"` + telemetry.LoggedName(name) + `"`)
 }
 
-// operationPattern selects the lines of an operation, also on nodes of 0.8.0, which lack that condition.
+// operationPattern selects the lines of an operation of a service.
 func operationPattern(name, service string) string {
 	return allOf(fieldPattern("operation", name), fieldPattern("service", service))
 }

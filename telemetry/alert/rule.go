@@ -206,7 +206,7 @@ func (r *Rule) samples(l *Measurements, baselineRate float64) (samples []Sample)
 }
 
 // LostCounts is the component that is degraded while quotas are closed because their counts were lost. Rules of
-// [LimitsLost] read its signal of [Degraded], which nodes of 0.9.0 send and evaluate too.
+// [LimitsLost] read its signal of [Degraded].
 const LostCounts = "limits lost"
 
 func isLostCounts(kind string, labels map[string]string) bool {

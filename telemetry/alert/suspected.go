@@ -3,8 +3,8 @@ package alert
 import "strings"
 
 // CredentialSuspected is the kind of the signal and the alert for a credential whose many firewall findings have led to
-// no ban. It has no rules of its own: those of [CredentialBanned] raise it. The kinds differ because a node or a
-// Prometheus rule of 0.9.0 would otherwise report a ban.
+// no ban. It has no rules of its own: those of [CredentialBanned] raise it. The kinds differ so that neither an alert nor
+// a Prometheus rule reports a ban.
 const CredentialSuspected = "credential_suspected"
 
 // SuspectedLabels returns the labels of such a signal. They differ from those of a later ban of the same target, so that

@@ -12,7 +12,7 @@ import (
 	"sluice/telemetry/series"
 )
 
-// plainErrorRate is the default rule of 0.10.0.
+// plainErrorRate is the default rule without the option widespread.
 const plainErrorRate = "by route > 5% for 2m until < 2.5% for 2m severity page"
 
 // calls are the requests of a tenant to the route api in each minute. Anonymous callers have the tenant "".

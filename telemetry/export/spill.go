@@ -8,8 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -24,15 +22,7 @@ const spillSegment = 4 << 20
 var spillLayout = diskqueue.Layout{
 	LockFile: "lock",
 	Ext:      ".lines",
-	Skip:     func(entry fs.DirEntry) bool { return !entry.IsDir() || isNew(entry.Name()) },
-}
-
-// isNew reports whether a directory was created less than a second ago. Earlier versions lock theirs only after it has
-// this name.
-func isNew(name string) bool {
-	made, _, _ := strings.Cut(name, "-")
-	ms, err := strconv.ParseInt(made, 10, 64)
-	return err == nil && time.Since(time.UnixMilli(ms)).Abs() < time.Second
+	Skip:     func(entry fs.DirEntry) bool { return !entry.IsDir() },
 }
 
 // spill keeps whole lines on disk, oldest first.

@@ -15,9 +15,7 @@ func TestASpillAdoptsAndWritesTheReleasedFormat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		root := t.TempDir()
 		now := time.Now().UnixMilli()
-		notLockedYet := fmt.Sprintf("%d-1", now-999)
 		err := errors.Join(
-			os.Mkdir(filepath.Join(root, notLockedYet), 0o700),
 			os.Mkdir(filepath.Join(root, "1000-1"), 0o700),
 			os.WriteFile(filepath.Join(root, "1000-1", "lock"), nil, 0o600),
 			os.WriteFile(filepath.Join(root, "1000-1", "9.lines"), []byte("a\nb\n"), 0o600),
@@ -41,7 +39,7 @@ func TestASpillAdoptsAndWritesTheReleasedFormat(t *testing.T) {
 
 		own := filepath.Join(root, fmt.Sprintf("%d-%d", now, os.Getpid()))
 		dirs, err := filepath.Glob(filepath.Join(root, "*"))
-		if want := []string{filepath.Join(root, notLockedYet), own}; err != nil || !slices.Equal(dirs, want) {
+		if want := []string{own}; err != nil || !slices.Equal(dirs, want) {
 			t.Errorf("the directories are %q, %v; want %q", dirs, err, want)
 		}
 		for name, want := range map[string]string{"lock": "", "1.lines": "b\n", "2.lines": "c\n", "3.lines": "d\n"} {

@@ -22,33 +22,17 @@ type Query struct {
 // Report has the active customers of one node.
 type Report struct {
 	Customers packed[entry]   `json:"customers,omitempty"`
-	InMinute  packed[counts]  `json:"in_minute,omitempty"` // see [Report.inMinute]
+	InMinute  packed[counts]  `json:"in_minute,omitempty"` // for each of Customers, its requests in the minute of the query
 	Causes    []Cause         `json:"causes,omitempty"`
 	Histories packed[history] `json:"histories,omitempty"` // that the query lacks, or has shorter
 }
 
 // entry has the requests of one customer in the window. It is sent in this layout.
 type entry struct {
-	Customer           customerID
-	Requests           tally
-	Cause              uint8 // see causeList
-	IsActive, IsSpoilt bool  // in the minute of the query, on this node; 0.10.0 learns from these
-}
-
-// inMinute returns the requests of the i-th customer in the minute of the query. 0.10.0 says only whether there was
-// any, and any unanswered one, so half of its window of two minutes stands for them.
-func (r *Report) inMinute(i int) (t counts) {
-	if len(r.InMinute) == len(r.Customers) {
-		return r.InMinute[i]
-	}
-	e := &r.Customers[i]
-	if e.IsActive {
-		t.Answered = e.Requests.Answered - e.Requests.Answered/2
-	}
-	if e.IsSpoilt {
-		t.Unanswered = e.Requests.Unanswered - e.Requests.Unanswered/2
-	}
-	return t
+	Customer customerID
+	Requests tally
+	Cause    uint8   // see causeList
+	_        [2]byte // unused; 0.11.0 expects entries of this size
 }
 
 // causeList has the causes of a report or of a stored window. Entries name one by its position plus 1, or none by 0.
@@ -118,7 +102,7 @@ func (w *Watch) Report(q *Query, now time.Time) *Report {
 	var causes causeList
 	for id, a := range w.window.customers {
 		all, inMinute := w.window.sums(a, q.Minute)
-		e := entry{Customer: id, Requests: all.tally, IsActive: inMinute != counts{}, IsSpoilt: inMinute.isSpoilt()}
+		e := entry{Customer: id, Requests: all.tally}
 		if all.Unanswered > 0 {
 			e.Cause = causes.number(a.cause)
 		}
@@ -171,10 +155,13 @@ func (w *Watch) Count(q *Query, reports []*Report) Census {
 func mergeReports(reports []*Report) map[customerID]merged {
 	all := map[customerID]merged{}
 	for _, r := range reports {
+		if len(r.InMinute) != len(r.Customers) { // the report is malformed
+			continue
+		}
 		for i, e := range r.Customers {
 			c := all[e.Customer]
 			c.requests.add(counts{tally: e.Requests})
-			c.inMinute.add(r.inMinute(i))
+			c.inMinute.add(r.InMinute[i])
 			if e.Requests.Unanswered > c.mostUnanswered {
 				c.mostUnanswered = e.Requests.Unanswered
 				c.cause = causeList(r.Causes).numbered(e.Cause)

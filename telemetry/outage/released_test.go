@@ -2,14 +2,14 @@ package outage
 
 import (
 	"encoding/json"
-	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"sluice/internal/must"
 )
 
-// releasedReport is a report as 0.10.0 reads and writes it.
+// releasedReport is a report as 0.11.0 reads and writes it.
 type releasedReport struct {
 	Customers packed[struct {
 		Customer             uint64
@@ -17,33 +17,38 @@ type releasedReport struct {
 		Cause                uint8
 		IsActive, IsSpoilt   bool
 	}] `json:"customers,omitempty"`
+	InMinute packed[struct{ Answered, Unanswered, Commonplace uint32 }] `json:"in_minute,omitempty"`
 }
 
-// asReleased returns what 0.10.0 reads of a report.
-func asReleased(t *testing.T, r *Report) (old releasedReport) {
-	t.Helper()
-	if err := json.Unmarshal(must.JSON(r), &old); err != nil {
-		t.Fatal(err)
+func TestReportsHaveTheLayoutOfTheLastRelease(t *testing.T) {
+	s := newSite(1)
+	s.play(2*time.Minute, busy(20, 2)...)
+	sent := s.nodes[0].Report(s.nodes[0].Query(s.now, false), s.now)
+	var released releasedReport
+	must.Do(json.Unmarshal(must.JSON(sent), &released))
+	if len(released.Customers) != 1 || len(released.InMinute) != 1 {
+		t.Fatalf("it reads %+v", released)
 	}
-	return old
-}
+	e := &released.Customers[0]
+	if e.Answered != 216 || e.Unanswered != 24 || released.InMinute[0].Unanswered != 12 {
+		t.Errorf("it reads %+v", released)
+	}
 
-func TestTheLastReleaseReadsAReport(t *testing.T) {
-	for failures, isSpoilt := range map[int]bool{0: false, 1: false, 2: true} {
-		s := newSite(1)
-		s.play(2*time.Minute, busy(20, failures)...)
-		list := asReleased(t, s.nodes[0].Report(s.nodes[0].Query(s.now, false), s.now)).Customers
-		if len(list) != 1 {
-			t.Fatalf("it reads %+v", list)
-		}
-		e := list[0]
-		if e.Answered+e.Unanswered != 240 || e.Unanswered != uint32(12*failures) || !e.IsActive || e.IsSpoilt != isSpoilt {
-			t.Errorf("with %d failures in 20 requests, it reads %+v", failures, e)
-		}
+	e.IsActive, e.IsSpoilt = true, true
+	var got Report
+	must.Do(json.Unmarshal(must.JSON(released), &got))
+	if !slices.Equal(got.Customers, sent.Customers) || !slices.Equal(got.InMinute, sent.InMinute) {
+		t.Errorf("its report is read as %+v, want %+v", got, sent)
 	}
 }
 
-// TestTheLastReleaseReadsTheFile has the layout of the one list beside which this version stores more.
+func TestAReportWithListsOfDifferentLengthsIsIgnored(t *testing.T) {
+	if got := mergeReports([]*Report{{Customers: packed[entry]{{Customer: 2}}}}); len(got) > 0 {
+		t.Errorf("the customers are %+v", got)
+	}
+}
+
+// TestTheLastReleaseReadsTheFile has the layout of the stored addresses, which a rollback needs.
 func TestTheLastReleaseReadsTheFile(t *testing.T) {
 	s := newSite(1)
 	s.play(time.Minute, overTLS(api, tenants(4, answer))...)
@@ -57,24 +62,5 @@ func TestTheLastReleaseReadsTheFile(t *testing.T) {
 	err := json.Unmarshal(s.nodes[0].Encode(s.now), &old)
 	if err != nil || old.Format != 1 || len(old.Addresses) != 4 || old.Addresses[3].Last != minuteOf(s.now) {
 		t.Errorf("it reads %+v, %v", old, err)
-	}
-}
-
-func TestVotesAreLearntFromReportsOfTheLastRelease(t *testing.T) {
-	for failures, voters := range map[int]int{0: 1, 1: 1, 3: 0} {
-		old, evaluating := newSite(1), newWatch()
-		var got Census
-		for range 60 {
-			old.step(busy(20, failures)...)
-			q := evaluating.Query(old.now, false)
-			released := asReleased(t, old.nodes[0].Report(q, old.now))
-			released.Customers[0].IsSpoilt = failures > 0 && released.Customers[0].IsActive // any failure spoils its minute
-			r := new(Report)
-			if err := json.Unmarshal(must.JSON(released), r); err != nil {
-				t.Fatal(err)
-			}
-			got = evaluating.Count(q, []*Report{r})
-		}
-		want(t, fmt.Sprint(failures, " failures in 20 requests"), got, Census{Voters: voters})
 	}
 }

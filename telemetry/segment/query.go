@@ -176,15 +176,6 @@ func (m *matcher) mayMatch(b *block) bool {
 	return true
 }
 
-// Matcher returns a function that reports whether a line meets all conditions of the query.
-func (q Query) Matcher(quote func(string) string) (func(line []byte) bool, error) {
-	m, err := compile(&q, quote)
-	if err != nil {
-		return nil, err
-	}
-	return m.matches, nil
-}
-
 func (m *matcher) matches(line []byte) bool {
 	for _, n := range m.needles {
 		if !bytes.Contains(line, n) {

@@ -23,7 +23,7 @@ const (
 	TenantRoute Kind = 'b' // those of one tenant to one route; see [Joined]
 
 	// GaveUp has the requests whose clients left before the first byte of the response's body. Its name is empty. The
-	// other series count these requests too, as 4xx. Nodes of 0.9.0 do not have this series.
+	// other series count these requests too, as 4xx.
 	GaveUp Kind = 'g'
 )
 

@@ -9,8 +9,8 @@ import (
 // Side limits are the shadow limits and the limits for each user. A tenant has not bought them, so they have no credits,
 // overage or corrections, and [Resolve] leaves them out.
 
-// Unlimited is the size that turns a limit for each user off. It is a number and not a flag, because a node of 0.7.0
-// would drop a flag whenever it changes the tenant.
+// Unlimited is the size that turns a limit for each user off. The database and the admin API have it as this
+// number.
 const Unlimited = MaxSteps
 
 // shadowPrefix begins the name of a shadow limit's count, so that it shares none with an enforced limit.

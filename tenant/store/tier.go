@@ -17,12 +17,12 @@ const KindTier = "tier"
 type Tier struct {
 	Name     string `json:"name"`
 	Revision int64  `json:"revision,omitempty"`
-	// Limit is the quota. With Limits, it repeats the first of them for earlier versions and clients.
+	// Limit is the quota. With Limits, it repeats the first of them for clients that know only one.
 	Limit
 	Limits []TierLimit `json:"limits,omitempty"`
-	// SideLimits are the shadow limits and those for each user. They are stored and sent apart, because nodes and
-	// commands of 0.7.0 ignore mode and by, and would make them quotas of the tenant. An empty list, unlike nil,
-	// says that the writer knows of them.
+	// SideLimits are the shadow limits and those for each user. They are stored and sent apart, so that a client
+	// that ignores mode and by does not make them quotas of the tenant. An empty list, unlike nil, says that the writer
+	// knows of them.
 	SideLimits []TierLimit `json:"side_limits,omitzero"`
 	Notes      string      `json:"notes,omitempty"`
 	Update

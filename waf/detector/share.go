@@ -88,7 +88,6 @@ func (s *sharer) flush() {
 //
 // A message begins with a version. For each client follows a record: the rule, the kind, the count, the length of the
 // value, and the value. A record of the kind Tenant counts nothing, and names the tenant of the subject in the next one.
-// Nodes of 0.7.0 skip it, and count the subject across tenants.
 func (s *sharer) nextMessage() (message []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

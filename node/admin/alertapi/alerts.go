@@ -22,9 +22,6 @@ type Group struct {
 	TestNotices func(context.Context, *conf.Notices) error // sends a sample to the receiver
 	InForce     func() *conf.Document
 	Store       *store.Store
-
-	// AllKnowWidespread reports whether every member of the cluster can read a rule with that option.
-	AllKnowWidespread func(context.Context) bool
 }
 
 // AddRoutes implements [api.Group].
@@ -185,13 +182,8 @@ const maxAlertRules = 200
 func (g *Group) checkAlertRule(c *api.Call, name string, r *store.AlertRule) []api.Fault {
 	fault := func(detail string) []api.Fault { return []api.Fault{{Pointer: "#/condition", Detail: detail}} }
 	if r.Condition != conf.AlertOff {
-		rule, err := conf.ParseAlertRule(name, r.Condition)
-		if err != nil {
+		if _, err := conf.ParseAlertRule(name, r.Condition); err != nil {
 			return fault(api.AsSentence(err))
-		}
-		if rule.Widespread && !g.AllKnowWidespread(c.R.Context()) {
-			return fault("A node runs 0.10.0 or older, or does not respond. Such a version cannot read widespread, and " +
-				"would run without this rule. Leave the word out, or upgrade all nodes first; sluice status shows them.")
 		}
 		return nil
 	}

@@ -18,7 +18,6 @@ const (
 	NodeSilent  NodeState = "silent"  // a member that did not respond to the last query
 	NodeDead    NodeState = "dead"    // it has crashed, hangs, or cannot be reached
 	NodeLeft    NodeState = "left"    // it was stopped
-	NodeAlive   NodeState = "alive"   // it responds, but its version does not report more
 )
 
 // Node is the state of a node in the cluster. Nodes send it to each other in this form, so fields may be added,
@@ -59,12 +58,11 @@ type Status struct {
 	Members    []Member          `json:"members"`
 	Peers      []Peer            `json:"peers"`
 	Dropped    map[string]uint64 `json:"dropped,omitempty"`
-	Replicated int               `json:"facts"`
+	Replicated int               `json:"replicated_entries"`
 	Gossip     GossipTraffic     `json:"gossip"`
 	Limits     LimitsStatus      `json:"limits"`
 
-	// ReplicatedAlias repeats Replicated under a clearer JSON name. Earlier versions send none of the Alias fields.
-	ReplicatedAlias int `json:"replicated_entries"`
+	Facts int `json:"facts"` // repeats Replicated under its deprecated name
 }
 
 // Member is a member of the cluster, as seen by the node that responds.
@@ -99,16 +97,17 @@ type LimitsStatus struct {
 	Term      uint64       `json:"term"`
 	Ready     bool         `json:"ready"` // the authority is granting rate limit tokens
 	Fenced    bool         `json:"fenced"`
-	Keys      int          `json:"keys"`  // rate limit keys with tokens or usage on this node
-	Tables    int          `json:"books"` // allocation tables on this node, including copies
+	Keys      int          `json:"keys"`              // rate limit keys with tokens or usage on this node
+	Tables    int          `json:"allocation_tables"` // allocation tables on this node, including copies
 	Takes     uint64       `json:"takes"`
 	Reports   uint64       `json:"reports"`
 	Recalls   uint64       `json:"recalls"`
 	Reclaims  uint64       `json:"reclaims"`
 	Redis     *RedisStatus `json:"redis,omitempty"`
 
-	Epoch       uint64 `json:"epoch"` // Term under the name that earlier releases use
-	TablesAlias int    `json:"allocation_tables"`
+	// These repeat Term and Tables under their deprecated names.
+	Epoch uint64 `json:"epoch"`
+	Books int    `json:"books"`
 }
 
 // RedisStatus is the state of the Redis server that, while it is usable, grants rate limit tokens to the nodes.
@@ -135,16 +134,17 @@ type QuotaStatus struct {
 	Name      string       `json:"policy"`
 	Known     bool         `json:"known"`     // false: there is no allocation table, and the numbers are 0
 	Authority string       `json:"authority"` // who has the allocation table: local, redis, home, none
-	Owner     string       `json:"home,omitempty"`
-	Replica   string       `json:"standby,omitempty"`
+	Owner     string       `json:"owner,omitempty"`
+	Replica   string       `json:"replica,omitempty"`
 	Limit     int64        `json:"limit"`
 	Used      int64        `json:"used"` // in the window, as reported
 	Leased    int64        `json:"held"` // tokens that nodes hold, including used ones not yet reported
 	Free      int64        `json:"free"`
 	Nodes     []Allocation `json:"nodes"`
 
-	OwnerAlias   string `json:"owner,omitempty"`
-	ReplicaAlias string `json:"replica,omitempty"`
+	// These repeat Owner and Replica under their deprecated names.
+	Home    string `json:"home,omitempty"`
+	Standby string `json:"standby,omitempty"`
 }
 
 // Allocation is what one incarnation of a node holds. A node gets a new incarnation when it starts, and when it

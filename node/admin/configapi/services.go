@@ -37,7 +37,7 @@ type CapacitySeen struct {
 
 	PerTenant bool `json:"per_tenant,omitempty"` // requests applies to each tenant or anonymous address; no total does
 
-	Holders []Holder `json:"holders,omitzero"` // the largest, in order; nil: the node's version does not report them
+	Holders []Holder `json:"holders"` // the largest, in order
 }
 
 // Holder is a caller that has slots of a service's capacity.

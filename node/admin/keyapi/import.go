@@ -22,8 +22,8 @@ type newKeyBody struct {
 // KeyExists begins the response to the import of a key that the gateway has. The id of the key follows.
 const KeyExists = "This key exists already, with the id "
 
-// KeyStaysRevoked is in the response to the import of a revoked key. That response also begins with [KeyExists], so
-// that the command line of 0.10.0 goes on with the next key.
+// KeyStaysRevoked is in the response to the import of a revoked key. That response also begins with [KeyExists], by
+// which the command line finds the id of the key.
 const KeyStaysRevoked = ", and stays revoked."
 
 // importKey stores k with the text or the hash in body.

@@ -31,24 +31,19 @@ type Query struct {
 
 	Count *CountQuery `json:"count,omitempty"` // count them over time and by dimension; nil: return them
 
-	// Matches, unless nil, filters the returned lines again on the node that asked. It is needed because nodes of
-	// earlier versions do not know every condition.
+	// Matches, unless nil, filters the results of a search on the node that asked, by what Conditions cannot express.
 	Matches func(line []byte) bool `json:"-"`
 }
 
 // newQuery returns the query for the lines of all nodes. q is the parsed form of the conditions.
-func newQuery(log string, conditions url.Values, q segment.Query) (query Query, err error) {
+func newQuery(log string, conditions url.Values, q segment.Query) Query {
 	conditions = maps.Clone(conditions)
 	for name, at := range map[string]time.Time{"since": q.Since, "until": q.Until} {
 		if !at.IsZero() { // a relative time must mean the same for all parts of the response
 			conditions.Set(name, at.UTC().Format(time.RFC3339Nano))
 		}
 	}
-	query = Query{Log: log, Conditions: conditions}
-	if q.Where != nil || len(q.Texts) > 0 {
-		query.Matches, err = q.Matcher(InLog)
-	}
-	return query, err
+	return Query{Log: log, Conditions: conditions}
 }
 
 // Source is the source of a log's lines on a node.

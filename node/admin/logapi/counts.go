@@ -14,8 +14,7 @@ import (
 )
 
 // OutcomeCounts has the number of requests per outcome, in the order of Outcomes. The last element counts the invalid
-// requests that are ordinary API use: see [logFields.isBenign]. A node of version 0.4 neither sends nor reads that
-// element, and its sums are still right.
+// requests that are ordinary API use: see [logFields.isBenign].
 type OutcomeCounts [numOutcomes + 1]int64
 
 // benignCount is the place of the benign requests in OutcomeCounts.
@@ -79,17 +78,12 @@ type Counts struct {
 	By    map[string]counts[string] `json:"by"`    // by dimension, then by value; only the top values
 	First int64                     `json:"first"` // time of the oldest line, in Unix milliseconds
 
-	Cut map[string]bool `json:"cut"` // by dimension, whether By lacks values; 0.7.0 does not send it
+	Cut map[string]bool `json:"cut"` // by dimension, whether By lacks values
 
 	Latency latencies `json:"latency,omitempty"` // only if "operation" is the one dimension
 
-	KnowsOperations bool `json:"knows_operations"` // 0.8.0 ignores the condition and the dimension "operation"
-}
-
-// fit reports whether the node has counted what q asks for. A node of an earlier version may not have.
-func (c *Counts) fit(q Query) bool {
-	needsOperations := q.Conditions.Get("operation") != "" || slices.Contains(q.Count.By, "operation")
-	return c != nil && (c.KnowsOperations || !needsOperations)
+	// KnowsOperations is always true. Without it, a node of 0.11.0 drops counts that select or group by operation.
+	KnowsOperations bool `json:"knows_operations"`
 }
 
 // counts has the number of requests by their time, or by the values of a dimension.
@@ -118,8 +112,7 @@ func (c *Counts) add(more *Counts) {
 		for value, n := range values {
 			c.By[name].at(value).add(n)
 		}
-		mayBeCut := more.Cut == nil && len(values) >= SliceValues
-		c.Cut[name] = c.Cut[name] || more.Cut[name] || mayBeCut
+		c.Cut[name] = c.Cut[name] || more.Cut[name]
 	}
 	c.Latency.add(more.Latency)
 	c.First = cmp.Or(more.First, c.First)

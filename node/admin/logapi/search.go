@@ -169,11 +169,7 @@ func (g *Group) searchLogs(ctx context.Context, c *api.Call) error {
 	if err != nil {
 		return err
 	}
-	query, err := newQuery(name, conditions, q)
-	if err != nil {
-		return err
-	}
-	page, err := SearchNodes(ctx, g.Nodes(), query, q.Limit, after)
+	page, err := SearchNodes(ctx, g.Nodes(), newQuery(name, conditions, q), q.Limit, after)
 	return c.Result(page, SearchError(err))
 }
 

@@ -85,7 +85,7 @@ func countLines(ctx context.Context, n Node, q Query) (c counted) {
 			return c
 		case err != nil, slice.NotInFile:
 			return counted{}
-		case q.Count != nil && (slice.Gone || !slice.Counts.fit(q)):
+		case q.Count != nil && (slice.Gone || slice.Counts == nil):
 			return counted{}
 		}
 		c.responded = true

@@ -28,7 +28,7 @@ type TailSlice struct {
 // Intervals for following the logs of all nodes.
 const (
 	tailInterval = 300 * time.Millisecond
-	tailRetry    = 5 * time.Second // for a node that did not respond, such as one of an earlier version
+	tailRetry    = 5 * time.Second // for a node that did not respond
 )
 
 // ReadTail responds to a query from the file of a log.
@@ -68,10 +68,7 @@ func (t *tailedNode) next(ctx context.Context, n Node, q Query) []json.RawMessag
 		return nil
 	}
 	t.position = slice.Position
-	if q.Matches == nil {
-		return slice.Lines
-	}
-	return slices.DeleteFunc(slice.Lines, func(line json.RawMessage) bool { return !q.Matches(line) })
+	return slice.Lines
 }
 
 // tailedNodes has the state of each node by its name. A node that was unreachable for a while is resumed at its last
@@ -138,9 +135,5 @@ func (g *Group) follow(
 	}
 	conditions := c.R.URL.Query()
 	conditions.Del("after")
-	query, err := newQuery(name, conditions, q)
-	if err != nil {
-		return err
-	}
-	return g.followNodes(ctx, query, q.Limit, emit)
+	return g.followNodes(ctx, newQuery(name, conditions, q), q.Limit, emit)
 }

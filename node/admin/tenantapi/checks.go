@@ -157,8 +157,8 @@ func pointerToLimit(t *store.Tier, index int) string {
 	return fmt.Sprintf("#/side_limits/%d", index-max(1, len(t.Limits)))
 }
 
-// checkKindsAreMeant rejects a body that turns a side limit into a quota of the tenant without saying so. A command of
-// 0.7.0 does not see side limits, and sends that when it is told to change one.
+// checkKindsAreMeant rejects a body that turns a side limit into a quota of the tenant without saying so. A client that
+// ignores side_limits sends such a body when it is told to change one of them.
 func checkKindsAreMeant(was, next *store.Tier) error {
 	if next.SideLimits != nil {
 		return nil
@@ -167,7 +167,7 @@ func checkKindsAreMeant(was, next *store.Tier) error {
 		wasSide := slices.ContainsFunc(was.SideLimits, func(side store.TierLimit) bool { return side.Name == l.Name })
 		if wasSide && l.By == "" && l.Mode == "" {
 			return api.BadMember(pointerToLimit(next, i), "The limit "+l.Name+" is a shadow limit or counts each user, "+
-				"and this would enforce it on the whole tenant. Upgrade the command, or give its mode and by.")
+				"and this would enforce it on the whole tenant. Give its mode and by, or send side_limits to confirm.")
 		}
 	}
 	return nil

@@ -158,7 +158,7 @@ func (g *Group) putTier(c *api.Call) error {
 		return c.OK(body)
 	}
 	t := store.Tier{Limit: body.Limit, Limits: body.Limits, SideLimits: body.SideLimits, Notes: body.Notes}
-	if was.SideLimits != nil {
+	if was.SideLimits != nil { // without the empty list, a node of 0.11.0 warns that the tier has lost a limit
 		t.SideLimits = api.NotNil(t.SideLimits)
 	}
 	return tiers.Write(c, name, match, status, t)

@@ -27,7 +27,7 @@ const (
 	byName                        // the caller says that it is a name
 )
 
-// Values of the header Prefer (RFC 7240). Earlier versions ignore it, while they reject an unknown parameter.
+// Values of the header Prefer (RFC 7240).
 const (
 	// PreferNames lets a read-only call treat an unknown tenant id as a tenant name.
 	PreferNames = "tenant-names"

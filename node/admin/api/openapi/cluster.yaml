@@ -123,7 +123,7 @@ components:
         not_after: {type: string, format: date-time, description: The earliest expiry on any node.}
     Cluster:
       type: object
-      required: [node, address, members, peers, facts, gossip, limits]
+      required: [node, address, members, peers, replicated_entries, facts, gossip, limits]
       properties:
         node: {type: string}
         address: {type: string}
@@ -160,7 +160,7 @@ components:
         limits:
           description: Who has the allocation tables of limits, and the state of this node.
           type: object
-          required: [authority, epoch, ready, fenced, keys, books, takes, reports, recalls, reclaims]
+          required: [authority, term, epoch, ready, fenced, keys, allocation_tables, books, takes, reports, recalls, reclaims]
           properties:
             authority: {enum: [redis, home, none, local], description: "home: the owner nodes."}
             term: {type: integer, description: Rises when the authority changes.}

@@ -112,7 +112,7 @@ components:
         gave_up:
           description: |
             The requests whose clients left before the first byte of the response's body. Their status is 499, so the other
-            figures count them as 4xx. The percentiles say how long the clients waited. Nodes of 0.9.0 do not report them.
+            figures count them as 4xx. The percentiles say how long the clients waited.
           allOf: [{$ref: "#/components/schemas/Traffic"}]
         routes: {type: array, items: {$ref: "#/components/schemas/Traffic"}}
         tenants: {type: array, items: {$ref: "#/components/schemas/Traffic"}}

@@ -28,7 +28,7 @@ components:
           enum: [ready, unready, silent, dead, left, alive]
           description: |
             `unready` responds, but must not get traffic; `silent` is a member that did not respond in time; `dead` has crashed, hangs or cannot be reached;
-            `left` was stopped; `alive` responds, but has an earlier version that does not report more.
+            `left` was stopped; `alive` is deprecated, and no node has it.
         since: {type: string, format: date-time, description: "When the state began, by the clock of the node that reports it."}
         version: {type: string}
         reasons: {type: array, items: {$ref: "#/components/schemas/Reason"}, description: Why the node is not ready.}

@@ -7,7 +7,6 @@ paths:
       description: |
         Reads the access logs of all nodes, the newest lines first, for some seconds; complete says whether the time was enough. A node that
         does not write the log to a file counts the requests in its memory: all rejected ones, and some of the good ones. The filters are those of the logs.
-        A node of version 0.8.0 or earlier cannot count by operation, and is then listed in missing.
       x-role: viewer
       tags: [requests]
       parameters:

@@ -238,7 +238,7 @@ components:
           description: "Requests that the service may get at once, for each node. Absent: any number."
           items:
             type: object
-            required: [node, requests, under_way, waiting, refused]
+            required: [node, requests, under_way, waiting, refused, holders]
             additionalProperties: false
             properties:
               node: {type: string}
@@ -249,7 +249,7 @@ components:
               refused: {type: integer, description: "Requests that got 503 because the service was busy, since the node started or the capacity was added."}
               holders:
                 type: array
-                description: "The five callers with the most slots, the largest first. Absent: the node runs 0.7.0 or older."
+                description: "The five callers with the most slots, the largest first."
                 items:
                   type: object
                   required: [slots]

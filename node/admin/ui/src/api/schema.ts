@@ -3937,7 +3937,6 @@ export interface paths {
          * Count requests over time and by common properties
          * @description Reads the access logs of all nodes, the newest lines first, for some seconds; complete says whether the time was enough. A node that
          *     does not write the log to a file counts the requests in its memory: all rejected ones, and some of the good ones. The filters are those of the logs.
-         *     A node of version 0.8.0 or earlier cannot count by operation, and is then listed in missing.
          */
         get: {
             parameters: {
@@ -7197,7 +7196,7 @@ export interface components {
             /** @description Who has the allocation tables of limits, and the state of this node. */
             limits: {
                 /** @description Keys whose allocation table, or a copy of it, is on this node. */
-                allocation_tables?: number;
+                allocation_tables: number;
                 /**
                  * @description home: the owner nodes.
                  * @enum {unknown}
@@ -7233,7 +7232,7 @@ export interface components {
                 reports: number;
                 takes: number;
                 /** @description Rises when the authority changes. */
-                term?: number;
+                term: number;
             };
             members: {
                 address: string;
@@ -7252,7 +7251,7 @@ export interface components {
                 skew_ms: number;
             }[];
             /** @description Entries that all nodes share, such as bans. */
-            replicated_entries?: number;
+            replicated_entries: number;
         };
         ClusterQuota: {
             /** @enum {unknown} */
@@ -7753,7 +7752,7 @@ export interface components {
         Live: {
             /**
              * @description The requests whose clients left before the first byte of the response's body. Their status is 499, so the other
-             *     figures count them as 4xx. The percentiles say how long the clients waited. Nodes of 0.9.0 do not report them.
+             *     figures count them as 4xx. The percentiles say how long the clients waited.
              */
             gave_up: components["schemas"]["Traffic"];
             /** @description Members that did not respond. */
@@ -7852,7 +7851,7 @@ export interface components {
             since?: string;
             /**
              * @description `unready` responds, but must not get traffic; `silent` is a member that did not respond in time; `dead` has crashed, hangs or cannot be reached;
-             *     `left` was stopped; `alive` responds, but has an earlier version that does not report more.
+             *     `left` was stopped; `alive` is deprecated, and no node has it.
              * @enum {unknown}
              */
             state: "ready" | "unready" | "silent" | "dead" | "left" | "alive";
@@ -8157,8 +8156,8 @@ export interface components {
             balance: "least_request" | "round_robin" | "two_choices" | "hash";
             /** @description Requests that the service may get at once, for each node. Absent: any number. */
             capacity?: {
-                /** @description The five callers with the most slots, the largest first. Absent: the node runs 0.7.0 or older. */
-                holders?: {
+                /** @description The five callers with the most slots, the largest first. */
+                holders: {
                     /** @description The address of a caller without a tenant. */
                     address?: string;
                     slots: number;

@@ -18,15 +18,9 @@ export function AlertTitle({ of: { title, summary, labels = {} }, alone = false 
   );
 }
 
-/** The summary of an alert as a sentence, with the name of its tenant. A first word such as p95, gw-1 or sluice stays as it is. */
+/** The summary of an alert as a sentence. A first word such as p95, gw-1 or sluice stays as it is. */
 export function AlertDetail({ of: { summary, labels = {} }, end = "." }: { of: Schema<"Alert">; end?: string }) {
   const first = summary.split(" ", 1)[0] ?? "";
   const isWord = /^[a-z]+$/.test(first) && first !== "sluice" && !labels.operation?.startsWith(first);
-  const sentence = `${isWord ? capital(summary) : summary}${end}`;
-  const { tenant } = labels;
-  const isNamed = summary.includes(`tenant ${tenant ?? ""} ("`); // by the node, unless that is of 0.9.0
-  const at = tenant && !isNamed ? summary.indexOf(`tenant ${tenant}`) : -1;
-  if (!tenant || at < 0) return <>{sentence}</>;
-  const start = at + "tenant ".length;
-  return <>{sentence.slice(0, start)}<TenantName id={tenant} />{sentence.slice(start + tenant.length)}</>;
+  return <>{`${isWord ? capital(summary) : summary}${end}`}</>;
 }

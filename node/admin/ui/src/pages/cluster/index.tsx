@@ -32,7 +32,7 @@ export function Cluster() {
 /** One sentence about the whole cluster, with the most important problem. */
 function verdict(list: readonly Node[]): [State, string] {
   const there = list.filter((n) => n.state !== "left");
-  const away = there.filter((n) => n.state !== "ready" && n.state !== "alive");
+  const away = there.filter((n) => n.state !== "ready");
   if (away.length > 0) return ["bad", `${away.map((n) => n.name).join(", ")} ${away.length > 1 ? "are" : "is"} not serving traffic. ${there.length - away.length} of ${there.length} nodes are up.`];
   const serve = there.length === 1 ? "The node is up" : `All ${there.length} nodes are up`;
   if (there.some((n) => n.config?.refused)) return ["warn", `${serve}, but a configuration was rejected. The previous one is still active.`];

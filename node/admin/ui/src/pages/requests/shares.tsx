@@ -9,7 +9,6 @@ const dimensions = [["operation", "Endpoints"], ["tenant", "Tenants"], ["address
 export function Shares({ filter, every }: { filter: object; every: number }) {
   const { since, until } = useRange();
   const asked = JSON.stringify(filter);
-  // The chart has its own count, because nodes of 0.8.0 are missing from a count by operation.
   const load = useLoad((signal) => ok(api.GET("/api/v1/requests:count", {
     params: { query: { ...(JSON.parse(asked) as object), by: dimensions.map(([name]) => name).join(), order: "requests", top: 3, since, until } }, signal,
   })), [asked, since, until], { every });
@@ -18,7 +17,7 @@ export function Shares({ filter, every }: { filter: object; every: number }) {
       {(counts) => (
         <>
           <TopValues counts={counts} />
-          {counts.missing.length > 0 && <p class="rest">The logs of {counts.missing.join(", ")} were not counted (down, or an older version).</p>}
+          {counts.missing.length > 0 && <p class="rest">The logs of {counts.missing.join(", ")} were not counted.</p>}
         </>
       )}
     </Loaded>

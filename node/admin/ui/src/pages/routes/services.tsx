@@ -107,7 +107,6 @@ function Slots({ of: c }: { of: Capacity }) {
 /** The callers with the most slots on one node. */
 function Holders({ of: holders }: { of: Capacity["holders"] }) {
   const href = useHref();
-  if (!holders) return <small class="below">This node runs an older version, which does not report who holds them.</small>;
   return (
     <small class="below">
       {holders.map((h, i) => (

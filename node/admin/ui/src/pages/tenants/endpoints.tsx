@@ -62,7 +62,7 @@ export function Gaps({ counts: { complete, sample, missing, since } }: { counts:
   return (
     <p class="rest">
       <Badge state="warn">Incomplete</Badge>
-      {missing.length > 0 && ` The logs of ${missing.join(", ")} were not counted (down, or an older version).`}
+      {missing.length > 0 && ` The logs of ${missing.join(", ")} were not counted.`}
       {!complete && <> Requests before <Time at={since} /> were not counted.</>}
       {sample && <> Only a sample of recent requests was counted. Set <code>logs.access.file</code> to count all.</>}
     </p>

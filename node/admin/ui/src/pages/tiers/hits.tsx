@@ -41,7 +41,7 @@ export function LimitHits({ mode, tenant, name, expected }: HitsProps) {
             {items.length > 0 ? <Rows items={items} withTenant={!tenant} /> : <p class="tenant-quiet">{words[mode].none}</p>}
             {more && items.length === firstRows && limit === firstRows && <button type="button" class="quiet" onClick={() => setLimit(mostRows)}>Show more</button>}
             {mode === "shadow" && unchecked > 0 && <p><Badge state="warn">Incomplete</Badge> Shadow limits have skipped {exact(unchecked)} checks, so the numbers may be too low.</p>}
-            {missing && <p><Badge state="warn">Incomplete</Badge> No hits are known of nodes that have stopped, do not respond, or run 0.7.0 or older: {missing.join(", ")}.</p>}
+            {missing && <p><Badge state="warn">Incomplete</Badge> No hits are known of nodes that have stopped or do not respond: {missing.join(", ")}.</p>}
             <p><small>{more && "This list is not complete. "}Hits before <Time at={since} as="minute" /> may be missing. A row stays for 7 days after its last hit.
               {mode === "shadow" && " Hits include requests that credits or overage would pay for."}</small></p>
           </>
