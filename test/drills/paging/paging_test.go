@@ -52,17 +52,16 @@ type scenario struct {
 	shown  string      // a pattern for the output of that page's command; "": any
 }
 
-// withRelease returns a scenario of three nodes, and the same with one node of 0.10.0 that does not evaluate.
+// withRelease returns a scenario of three nodes, and the same with a node of the last release that does not evaluate.
 func (c scenario) withRelease() []scenario {
 	mixed := c
-	mixed.name, mixed.layout.released = c.name+", beside 0.10.0", 3
+	mixed.name, mixed.layout.released = c.name+", beside the last release", 3
 	return []scenario{c, mixed}
 }
 
-// evaluatedByRelease returns the scenario with an evaluating node of 0.10.0, which has no words for later causes.
+// evaluatedByRelease returns the scenario with an evaluating node of the last release.
 func (c scenario) evaluatedByRelease() scenario {
-	c.name, c.layout.released = c.name+", and 0.10.0 evaluates", 1
-	c.page, c.shown = noAnswer, ""
+	c.name, c.layout.released = c.name+", and the last release evaluates", 1
 	return c
 }
 
@@ -164,7 +163,7 @@ var ofOneVersion = []scenario{{
 
 func TestOnlyOutagesPage(t *testing.T) {
 	long.Only(t, "paging")
-	testkit.Released(t, testkit.Release010) // before any scenario begins, because building it takes all processors
+	testkit.Released(t, testkit.LastRelease) // before any scenario begins, because building it takes all processors
 	var all sync.WaitGroup
 	defer all.Wait()
 	for _, c := range scenarios {

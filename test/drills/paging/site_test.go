@@ -70,7 +70,7 @@ type page struct {
 // layout says which gateways a site has.
 type layout struct {
 	nodes    int
-	released int // the number of the node that runs 0.10.0, where 1 is the one that evaluates; 0: none
+	released int // the number of the node that runs the last release, where 1 is the one that evaluates; 0: none
 	hasSlots bool
 	hasTLS   bool
 }
@@ -94,7 +94,7 @@ func startSite(t *testing.T, l layout) *site {
 	}
 	c := testkit.NewCluster(t, testkit.ClusterOptions{Nodes: l.nodes, Config: config, Vars: vars})
 	if l.released > 0 {
-		c.Nodes[l.released-1].Command.Path = testkit.Released(t, testkit.Release010)
+		c.Nodes[l.released-1].Command.Path = testkit.Released(t, testkit.LastRelease)
 	}
 	c.Start()
 	s.nodes = c.Nodes

@@ -23,11 +23,11 @@ routes: [{path: /*, auth: required, respond: {status: 200}}]
 func TestARepeatedImportKeepsAKeyRevoked(t *testing.T) {
 	t.Parallel()
 	const leaked, later = "mR4t9ZkQ2vX7bN1cL8sD5fG3hJ6pW0yA", "Yq7Lw2Ne9Rt4Ub6Ic1Od8Pf3Ag5Sh0Dk"
-	current, released := testkit.Sluice(t), testkit.Released(t, testkit.Release010)
+	current, released := testkit.Sluice(t), testkit.Released(t, testkit.LastRelease)
 	for name, c := range map[string]struct{ command, node string }{
-		"this version":     {current, current},
-		"an older command": {released, current},
-		"an older node":    {current, released},
+		"this version":               {current, current},
+		"the last release's command": {released, current},
+		"the last release's node":    {current, released},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -58,9 +58,6 @@ func TestARepeatedImportKeepsAKeyRevoked(t *testing.T) {
 			await(later, http.StatusOK) // nodes apply changes in their order
 			if got := status(leaked); got != http.StatusUnauthorized {
 				t.Errorf("the revoked key gets %d", got)
-			}
-			if c.command == released {
-				return
 			}
 			for _, out := range outputs {
 				if !strings.Contains(out, "(acme, leaked) was revoked here") || strings.Contains(out, leaked) {

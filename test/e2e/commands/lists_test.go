@@ -117,11 +117,11 @@ func TestATenantWithOnlyUsageIsNotNewAfterARestart(t *testing.T) {
 	c.says(g, "tenant set umbrella --notes x", "No tenant had")
 }
 
-func TestChangesHideNoFindingsBesideAnOlderRelease(t *testing.T) {
+func TestChangesHideNoFindingsBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
 	c := newListedCluster(t, 2)
 	current, released := c.nodes[0], c.nodes[1]
-	released.Command.Path = testkit.Released(t, testkit.Release07)
+	released.Command.Path = testkit.Released(t, testkit.LastRelease)
 	current.Start()
 	released.Start()
 	client := testkit.NewClient(t, released.URL)

@@ -106,7 +106,7 @@ func TestPrepareNeedsTheServiceOfProduction(t *testing.T) {
 	c.mustRun(`echo 'services: {api: {upstreams: "http://10.0.0.8:8000"}}  # or ${SERVICE_URL}' >api.yaml; ./prepare`)
 }
 
-func TestTheExampleOfAnEarlierReleaseKeepsWorking(t *testing.T) {
+func TestTheExampleOfTheLastReleaseKeepsWorking(t *testing.T) {
 	t.Parallel()
 	long.Needs(t, "git")
 	for name, files := range map[string][]string{
@@ -117,7 +117,7 @@ func TestTheExampleOfAnEarlierReleaseKeepsWorking(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := copyExample(t)
 			for _, file := range files {
-				c.mustRun(`git -C "$SLUICE_REPO" show ` + testkit.Release010 + ":examples/production/" + file + " >" + file)
+				c.mustRun(`git -C "$SLUICE_REPO" show ` + testkit.LastRelease + ":examples/production/" + file + " >" + file)
 			}
 			c.mustRun("sed -i 's/YOUR-TENANT/live/; s/10[.]0[.]0[.]/127.0.0./' environment; ./prepare")
 			out := c.mustRun(`set -a; . machines/gw-1/environment; "$SLUICE" check --production machines/gw-1/sluice.yaml`)

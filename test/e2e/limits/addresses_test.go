@@ -23,14 +23,15 @@ routes:
   - {path: /shop, respond: ok, auth: none, cost: 1, limit: {requests: 1, by: "cookie:session"}}
 `
 
-func TestAddressesAreSharedBesideANodeThatCannot(t *testing.T) {
+func TestAddressesAreSharedWithTheLastRelease(t *testing.T) {
 	t.Parallel()
 	c := testkit.NewCluster(t, testkit.ClusterOptions{
 		Nodes: 3, Config: sharedAddressesConfig, Vars: map[string]any{"Limits": ""},
 	})
-	first, second, older := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+	first, second, released := c.Nodes[0], c.Nodes[1], c.Nodes[2]
 	first.Vars["Limits"] = "share_addresses: true"
-	older.Command.Path = testkit.Released(t, testkit.Release08)
+	released.Vars["Limits"] = "share_addresses: true"
+	released.Command.Path = testkit.Released(t, testkit.LastRelease)
 	c.StartTogether()
 	gateways.AwaitMembers(t, c.Nodes)
 
@@ -54,7 +55,7 @@ func TestAddressesAreSharedBesideANodeThatCannot(t *testing.T) {
 
 	// The second node counts alone until its file has the setting, too.
 	get(first, "/open").Want(http.StatusOK)
-	awaitOne(older, `sluice_gossip_dropped_total{reason="unknown_topic"}`)
+	awaitRemaining(released, "99")
 	awaitOne(second, `sluice_limit_address_counts_dropped_total{reason="off"}`)
 	awaitRemaining(second, "100")
 	second.WriteConfig(t, sharedAddressesConfig, map[string]any{"Limits": "share_addresses: true"})
@@ -67,7 +68,8 @@ func TestAddressesAreSharedBesideANodeThatCannot(t *testing.T) {
 	get(first, "/open").Want(http.StatusOK) // the cookie's report leaves no later than this one
 	awaitRemaining(second, "98")
 	get(second, "/shop").Want(http.StatusTooManyRequests)
-	get(older, "/shop").Want(http.StatusOK)
+	awaitRemaining(released, "97")
+	get(released, "/shop").Want(http.StatusTooManyRequests)
 
 	gateways.Upgrade(t, second)
 	gateways.AwaitOneProcess(t, second)
@@ -76,5 +78,7 @@ func TestAddressesAreSharedBesideANodeThatCannot(t *testing.T) {
 	get(first, "/open").Want(http.StatusOK)
 	awaitRemaining(first, "95")
 	awaitRemaining(second, "96")
-	awaitRemaining(older, "99")
+	awaitRemaining(released, "95")
+	get(released, "/open").Want(http.StatusOK)
+	awaitRemaining(first, "94")
 }

@@ -187,53 +187,35 @@ func TestCommandsKeepSideLimits(t *testing.T) {
 	p.run(sluice, g, "tier set standard --limit trial --remove", "loses its limit trial")
 	apply("tiers: {standard: {limits: [{requests: 400}, {name: user, requests: 9, per: 1m}]}}", "")
 	p.awaitPolicy(g, "acme", `"tenant";q=400, "user";q=9;w=60`)
-	g.Stop()
-	if strings.Contains(g.Output(), "a tier has lost") {
-		t.Error("the log takes a deliberate change for a loss")
-	}
 }
 
-func TestAnEarlierReleaseTakesNoSideLimitForAQuota(t *testing.T) {
+func TestSideLimitsWorkBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
-	sluice, released := testkit.Sluice(t), testkit.Released(t, testkit.Release07)
-	p := newPlatform(t, 3, "")
-	g, rolledBack, old := p.Nodes[0], p.Nodes[1], p.Nodes[2]
+	sluice, released := testkit.Sluice(t), testkit.Released(t, testkit.LastRelease)
+	p := newPlatform(t, 2, "")
+	g, old := p.Nodes[0], p.Nodes[1]
 	old.Command.Path = released
 	p.StartTogether()
-	addSideLimits := func() {
-		p.run(sluice, g, "tier set standard --limit user --by subject --requests 3")
-		p.run(sluice, g, "tier set standard --limit trial --mode shadow --requests 1 --per 1m")
+	awaitOnBoth := func(tenant, want string) {
+		t.Helper()
+		p.awaitPolicy(g, tenant, want)
+		p.awaitPolicy(old, tenant, want)
 	}
-	addSideLimits()
+	p.run(sluice, g, "tier set standard --limit user --by subject --requests 3")
 	p.run(sluice, g, "tenant set small --create --limit user --requests 2")
 	p.run(sluice, g, "tenant set machine --create --limit user --unlimited")
 	p.run(released, old, "tenant set small --notes edited")
 	p.run(released, old, "tenant set machine --notes edited")
-	p.run(sluice, g, "tier set standard --requests 200")
-	p.awaitPolicy(g, "small", `"user";q=2, "tenant";q=200`)
-	p.awaitPolicy(g, "machine", `"tenant";q=200`)
-	p.useUp(p.user("acme", "ann"), g)
+	p.run(released, g, "tier set standard --requests 200")
+	awaitOnBoth("small", `"user";q=2, "tenant";q=200`)
+	awaitOnBoth("machine", `"tenant";q=200`)
+	p.run(sluice, old, "tier set standard --limit user --requests 4")
+	awaitOnBoth("acme", `"user";q=4, "tenant";q=200`)
 
-	rolledBack.Stop()
-	rolledBack.Command.Path = released
-	rolledBack.Start()
-	for _, node := range []*testkit.Gateway{old, rolledBack} {
-		p.awaitPolicy(node, "small", `"tenant";q=200`)
-		for range 5 {
-			node.Client(t).Get("/", p.user("acme", "ann")).Want(http.StatusOK)
-		}
+	p.run(sluice, g, "tier set standard --limit user --remove", "loses its limit user")
+	awaitOnBoth("acme", `"tenant";q=200`)
+	old.Stop()
+	if strings.Contains(old.Output(), "a tier has lost") {
+		t.Error("the last release takes a deliberate change for a loss")
 	}
-
-	for _, name := range []string{"user", "trial"} {
-		resize := "tier set standard --requests 12 --per 5m --limit " + name
-		p.fail(sluice, old, resize, "too old")
-		p.fail(released, g, resize, "on the whole tenant")
-	}
-	p.run(released, old, "tier set standard --requests 300")
-	g.WaitOutput(`a tier has lost a shadow limit.*trial`, testkit.Timeout)
-	p.awaitPolicy(g, "acme", `"tenant";q=300`)
-
-	addSideLimits()
-	p.run(released, g, "tier set standard --requests 400", "loses its limit user", "loses its limit trial")
-	p.awaitPolicy(g, "acme", `"tenant";q=400`)
 }

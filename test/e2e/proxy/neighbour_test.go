@@ -44,7 +44,7 @@ func TestOnlyOperatorsLearnWhoHoldsTheSlots(t *testing.T) {
 		Nodes: 3, Config: neighbourConfig, Vars: map[string]any{"Issuer": ids, "Upstream": service.URL},
 	})
 	busy, idle, old := c.Nodes[0], c.Nodes[1], c.Nodes[2]
-	old.Command.Path = testkit.Released(t, testkit.Release07)
+	old.Command.Path = testkit.Released(t, testkit.LastRelease)
 	c.Start()
 	gateways.AwaitMembers(t, c.Nodes)
 
@@ -74,7 +74,7 @@ func TestOnlyOperatorsLearnWhoHoldsTheSlots(t *testing.T) {
 	for _, g := range []*testkit.Gateway{busy, busy, old} {
 		requests.Go(func() { _, _ = testkit.NewClient(t, g.URL).Try(http.MethodGet, "/report", globex) })
 	}
-	awaitPrinted(t, idle, `gw-1 +2 +2 +0 +0 +globex 2\n.*gw-2 +2 +0 +0 +0 +-\n.*gw-3 +2 +1 +0 +0 +unknown`,
+	awaitPrinted(t, idle, `gw-1 +2 +2 +0 +0 +globex 2\n.*gw-2 +2 +0 +0 +0 +-\n.*gw-3 +2 +1 +0 +0 +globex 1`,
 		"service", "list")
 	requests.Go(func() { askAsAcme("acme-waits", http.StatusOK) }) // a tenant's first request outlasts wait
 	awaitPrinted(t, old, `gw-1 +2 +2 +1 `, "service", "list")

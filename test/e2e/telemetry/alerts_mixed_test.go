@@ -12,9 +12,8 @@ import (
 	"sluice/test/internal/issuers"
 )
 
-// TestAlertsWorkBesideAReleaseWithoutOutage lets each version evaluate, while only the other node gets the requests.
-// 0.9.0 neither counts customers nor asks for them.
-func TestAlertsWorkBesideAReleaseWithoutOutage(t *testing.T) {
+// TestAlertsWorkBesideTheLastRelease lets each version evaluate, while only the other node gets the requests.
+func TestAlertsWorkBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
 	for released, name := range []string{"the release evaluates", "this version evaluates"} {
 		t.Run(name, func(t *testing.T) {
@@ -25,7 +24,7 @@ func TestAlertsWorkBesideAReleaseWithoutOutage(t *testing.T) {
 				Nodes: 2, Config: partitionedAlertsConfig,
 				Vars: map[string]any{"Hook": hook.URL, "Issuer": issuers.Start(t).URL()},
 			})
-			c.Nodes[released].Command.Path = testkit.Released(t, testkit.Release09)
+			c.Nodes[released].Command.Path = testkit.Released(t, testkit.LastRelease)
 			c.Start()
 			gateways.AwaitMembers(t, c.Nodes)
 			testkit.NewClient(t, c.Nodes[1].URL).Get("/items").Want(401)

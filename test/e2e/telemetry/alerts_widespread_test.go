@@ -32,7 +32,7 @@ services: {app: {upstreams: ["{{.Upstream}}"]}}
 routes:
   - {name: api, path: /api, service: app}
   - {name: open, path: /open, service: app, auth: optional}
-{{if not .HasRelease}}  - {name: store, path: /store, service: app, auth: optional, visitors: tenant}{{end}}
+  - {name: store, path: /store, service: app, auth: optional, visitors: tenant}
 alerts: {interval: 200ms, rules: {{.Rules}}}
 `
 
@@ -56,7 +56,6 @@ func startOneBug(t *testing.T, rules string, releases ...string) *oneBug {
 		Nodes: len(releases), Config: widespreadConfig,
 		Vars: map[string]any{
 			"Upstream": service.URL, "Issuer": tokens.URL(), "Rules": rules, "InCluster": len(releases) > 1, "Shared": t.TempDir(),
-			"HasRelease": strings.Join(releases, "") != "",
 		},
 	})
 	for i, commit := range releases {
@@ -115,46 +114,29 @@ const (
 	alsoAPage   = "[error_rate tenant_errors=acme]"
 )
 
-func TestTheEvaluatingNodeDecidesWhetherOneTenantsFailuresPage(t *testing.T) {
+func TestWidespreadWorksBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
-	t.Run("0.10.0", func(t *testing.T) { startOneBug(t, "{}", testkit.Release010, "").await("api", alsoAPage) })
-	t.Run("this version", func(t *testing.T) { startOneBug(t, "{}", "", testkit.Release010).await("api", onlyATicket) })
-}
-
-func TestWidespreadIsNotStoredWhileAMemberCannotReadIt(t *testing.T) {
-	t.Parallel()
-	set := func(b *oneBug, condition string) (string, int) {
-		_, problems, code := cli.Run(t, "alert", "rule", "set", "error_rate", condition, "--reason", "test", "-c", b.nodes[1].Config)
-		return problems, code
-	}
-	const plain = "by route > 2% for 2m"
-	mixed := startOneBug(t, "{}", testkit.Release010, "")
-	if problems, code := set(mixed, plain+" widespread"); code == 0 || !strings.Contains(problems, "upgrade all nodes first") {
-		t.Errorf("beside 0.10.0: exit %d, %s", code, problems)
-	}
-	if problems, code := set(mixed, plain); code != 0 {
-		t.Errorf("without the word: exit %d, %s", code, problems)
-	}
-	if problems, code := set(startOneBug(t, "{}", "", ""), plain+" widespread"); code != 0 {
-		t.Errorf("after the upgrade: exit %d, %s", code, problems)
+	for name, releases := range map[string][]string{
+		"the release evaluates":  {testkit.LastRelease, ""},
+		"this version evaluates": {"", testkit.LastRelease},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := startOneBug(t, "{}", releases...)
+			b.await("api", onlyATicket)
+			cli.Says(t, 0, nil, "alert", "rule", "set", "error_rate", "by route > 2% for 2m widespread",
+				"--reason", "test", "-c", b.nodes[1].Config)
+		})
 	}
 }
 
-func TestTheGuidesLineRestoresTheErrorRateOf010(t *testing.T) {
+func TestTheGuidesLineLetsOneTenantsFailuresPage(t *testing.T) {
 	t.Parallel()
 	guide := must.Get(os.ReadFile(filepath.Join(testkit.Root(t), "docs/guides/alerts.md")))
 	line := regexp.MustCompile(`(?m)^alerts: \{rules: (\{error_rate: .*\})\}$`).FindSubmatch(guide)
 	if line == nil {
 		t.Fatal("the guide has no line with only the rule error_rate")
 	}
-	var then, now struct{ Kind, Condition, Severity string }
-	startOneBug(t, "{}", testkit.Release010).read(&then, "alert", "rule", "get", "error_rate")
-	restored := startOneBug(t, string(line[1]), "")
-	restored.read(&now, "alert", "rule", "get", "error_rate")
-	if now != then || then.Condition == "" {
-		t.Errorf("the line gives %+v, and 0.10.0 has %+v", now, then)
-	}
-	restored.await("api", alsoAPage)
+	startOneBug(t, string(line[1]), "").await("api", alsoAPage)
 }
 
 func TestVisitorsOfADomainExcuseNoFailure(t *testing.T) {

@@ -12,13 +12,13 @@ import (
 	"sluice/test/internal/gateways"
 )
 
-func TestCountsAndBansOfMembersWorkBesideAnOlderNode(t *testing.T) {
+func TestCountsAndBansOfMembersWorkBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
 	nodes, i := startBanNodes(t, 2)
-	current, older := nodes[0], nodes[1]
-	older.Kill()
-	older.Command.Path = testkit.Released(t, testkit.Release07)
-	older.Start()
+	current, released := nodes[0], nodes[1]
+	released.Kill()
+	released.Command.Path = testkit.Released(t, testkit.LastRelease)
+	released.Start()
 	gateways.AwaitMembers(t, nodes)
 
 	as := func(tenant, subject string) []string {
@@ -36,8 +36,8 @@ func TestCountsAndBansOfMembersWorkBesideAnOlderNode(t *testing.T) {
 		testkit.Eventually(t, testkit.Timeout, func() error {
 			awaitOnAll(t, nodes, http.StatusOK, harmless, as("initech", "bystander")...)
 			curl(t, current, attack, who...)
-			if got := curl(t, older, harmless, who...); got != http.StatusForbidden {
-				return fmt.Errorf("the older node responds with %d", got)
+			if got := curl(t, released, harmless, who...); got != http.StatusForbidden {
+				return fmt.Errorf("the released node responds with %d", got)
 			}
 			return nil
 		})
@@ -48,15 +48,15 @@ func TestCountsAndBansOfMembersWorkBesideAnOlderNode(t *testing.T) {
 		t.Errorf("the ban is not of the kind subject: %s", list)
 	}
 	run("ban", "exception", "create", "tenant=acme and subject=partner", "--ban", "subject=partner", "--reason", "test")
-	awaitOnAll(t, nodes[:1], http.StatusOK, harmless, as("acme", "partner")...)
+	awaitOnAll(t, nodes, http.StatusOK, harmless, as("acme", "partner")...)
 	run("ban", "delete", "subject=partner")
 	awaitOnAll(t, nodes, http.StatusOK, harmless, as("acme", "partner")...)
 	if list := run("ban", "exception", "list"); strings.Contains(list, "partner") {
 		t.Errorf("the exception has outlasted its ban: %s", list)
 	}
 
-	// One attack is too few for a finding of the older node, unless it adds those that the other has seen.
-	curl(t, older, attack, as("acme", "eve")...)
+	// One attack is too few for a finding of the released node, unless it adds those that the other has seen.
+	curl(t, released, attack, as("acme", "eve")...)
 	attackUntilBanned(as("acme", "eve"))
-	gateways.SecurityLine(t, older, `"rule":"attacks","target":"subject=eve"`)
+	gateways.SecurityLine(t, released, `"rule":"attacks","target":"subject=eve"`)
 }

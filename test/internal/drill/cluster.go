@@ -170,7 +170,7 @@ func (m *Member) Edit(t *testing.T, tier string, requests int) {
 // AuthorityView is what a node reports about the authority.
 type AuthorityView struct {
 	Authority     string
-	Epoch         uint64
+	Term          uint64
 	Ready, Fenced bool
 	Redis         struct{ Errors int } // calls that Redis has failed
 }
@@ -239,10 +239,10 @@ var (
 func (m *Member) Epoch(t *testing.T) uint64 {
 	t.Helper()
 	v, err := m.Authority()
-	if err != nil || v.Epoch == 0 {
+	if err != nil || v.Term == 0 {
 		t.Fatalf("%s: %+v, %v", m.Name, v, err)
 	}
-	return v.Epoch
+	return v.Term
 }
 
 // Others returns all nodes except one.
