@@ -38,7 +38,7 @@ func aSideLimitBecomesAQuotaOnlyOnPurpose(t *testing.T, s *fixture) {
 	if !strings.Contains(got, "on the whole tenant") {
 		t.Error(got)
 	}
-	expect(t, send(t, s, "PUT", path, asAdmin, "{"+limits+`}],"side_limits":[]}`), 200)
+	expect(t, with(t, s, "PUT", path, asAdmin, "{"+limits+`}],"side_limits":[]}`, "If-Match: *"), 200)
 	expect(t, ask(t, s, "DELETE", path, asAdmin), 204)
 }
 

@@ -32,7 +32,7 @@ services: {app: {upstreams: ["{{.Upstream}}"]}}
 routes:
   - {name: api, path: /api, service: app}
   - {name: open, path: /open, service: app, auth: optional}
-  - {name: store, path: /store, service: app, auth: optional, visitors: tenant}
+{{if not .HasRelease}}  - {name: store, path: /store, service: app, auth: optional, visitors: tenant}{{end}}
 alerts: {interval: 200ms, rules: {{.Rules}}}
 `
 
@@ -56,6 +56,7 @@ func startOneBug(t *testing.T, rules string, releases ...string) *oneBug {
 		Nodes: len(releases), Config: widespreadConfig,
 		Vars: map[string]any{
 			"Upstream": service.URL, "Issuer": tokens.URL(), "Rules": rules, "InCluster": len(releases) > 1, "Shared": t.TempDir(),
+			"HasRelease": strings.Join(releases, "") != "",
 		},
 	})
 	for i, commit := range releases {
