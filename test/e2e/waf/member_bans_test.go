@@ -58,5 +58,5 @@ func TestCountsAndBansOfMembersWorkBesideTheLastRelease(t *testing.T) {
 	// One attack is too few for a finding of the released node, unless it adds those that the other has seen.
 	curl(t, released, attack, as("acme", "eve")...)
 	attackUntilBanned(as("acme", "eve"))
-	gateways.SecurityLine(t, released, `"rule":"attacks","target":"subject=eve"`)
+	gateways.SecurityLine(t, released, `"rule":"attacks","target":"tenant=acme and subject=eve"`)
 }
