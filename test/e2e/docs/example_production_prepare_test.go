@@ -119,6 +119,7 @@ func TestTheExampleOfTheLastReleaseKeepsWorking(t *testing.T) {
 			for _, file := range files {
 				c.mustRun(`git -C "$SLUICE_REPO" show ` + testkit.LastRelease + ":examples/production/" + file + " >" + file)
 			}
+			c.mustRun("sed -i 's|^AUDIENCE=$|AUDIENCE=https://api.acme.example|' environment")
 			c.mustRun("sed -i 's/YOUR-TENANT/live/; s/10[.]0[.]0[.]/127.0.0./' environment; ./prepare")
 			out := c.mustRun(`set -a; . machines/gw-1/environment; "$SLUICE" check --production machines/gw-1/sluice.yaml`)
 			if !strings.HasSuffix(out, ": ready for production\n") || strings.Contains(out, "warning") {
