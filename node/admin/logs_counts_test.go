@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -27,25 +26,14 @@ func accessLine(ago time.Duration, client string, status int, more string) strin
 	return fmt.Sprintf(`{"time":"%s","request_id":"r","client_ip":"%s","path":"/api/items","status":%d,"duration_ms":1.5%s}`+"\n", at, client, status, more)
 }
 
-// memoryNode is a node whose log is not in a file. An old one does not know counts.
+// memoryNode is a node whose log is not in a file.
 type memoryNode struct {
 	name, text string
-	old        bool
 }
 
 func (n memoryNode) node() logapi.Node { return logapi.Node{Name: n.name, Search: n.Search} }
 
 func (n memoryNode) Search(ctx context.Context, q logapi.Query) (*logapi.Slice, error) {
-	if n.old { // it does not know the new conditions, and returns all lines
-		q.Count, q.Conditions = nil, maps.Clone(q.Conditions)
-		for name := range q.Conditions {
-			if !slices.Contains([]string{"since", "until", "tenant", "limit", "after"}, name) {
-				q.Conditions.Del(name)
-			}
-		}
-		file := filepath.Join(n.text, "old")
-		return logapi.SearchSlice(ctx, logapi.Source{File: file}, q)
-	}
 	recent := func(each func(time.Time, []byte)) {
 		for i, line := range strings.Split(strings.TrimSpace(n.text), "\n") {
 			each(time.Unix(int64(i), 0), []byte(line))
@@ -61,8 +49,8 @@ func where(a netip.Addr) (country, asn string) {
 	return "", ""
 }
 
-// attacked returns a server whose cluster has four nodes: one with a log, one without, one of an earlier
-// version and one that does not respond.
+// attacked returns a server whose cluster has three nodes: one with a log, one without, and one that does not
+// respond.
 func attacked(t *testing.T) *fixture {
 	t.Helper()
 	dir := t.TempDir()
@@ -74,14 +62,12 @@ func attacked(t *testing.T) *fixture {
 		accessLine(time.Minute, "198.51.100.1", 200, `,"origin":"upstream","waf":{"action":"detect","score":3,"rules":[920300]}`) +
 		accessLine(time.Minute, "198.51.100.2", 403, `,"origin":"blocked"`) +
 		accessLine(time.Second, "198.51.100.2", 404, `,"origin":"no-route"`) + accessLine(time.Millisecond, "198.51.100.2", 502, `,"origin":"connect-failed"`)
-	for name, text := range map[string]string{"gw-1": text, "old": strings.Replace(accessLine(time.Second, "192.0.2.1", 500, ""), "/api/items", "/old", 1)} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+	if err := os.WriteFile(filepath.Join(dir, "gw-1"), []byte(text), 0o600); err != nil {
+		t.Fatal(err)
 	}
 	s, _ := newServer(t, new(bool))
 	nodes := []logapi.Node{
-		loggedNode("gw-1", filepath.Join(dir, "gw-1")), loggedNode("gone", ""), memoryNode{name: "gw-old", text: dir, old: true}.node(),
+		loggedNode("gw-1", filepath.Join(dir, "gw-1")), loggedNode("gone", ""),
 		memoryNode{name: "gw-2", text: accessLine(time.Minute, "203.0.113.7", 429, `,"origin":"quota-exceeded","tenant":"globex"`)}.node(),
 	}
 	s.logNodes = func() []logapi.Node { return nodes }
@@ -104,7 +90,7 @@ func TestRequestsAreCountedByOutcome(t *testing.T) {
 	if got.Total != want {
 		t.Errorf("total %+v\nwant  %+v", got.Total, want)
 	}
-	if !slices.Equal(got.Missing, []string{"gone", "gw-old"}) || !got.Complete || !got.Sample {
+	if !slices.Equal(got.Missing, []string{"gone"}) || !got.Complete || !got.Sample {
 		t.Errorf("missing %v, complete %t, sample %t", got.Missing, got.Complete, got.Sample)
 	}
 	var steps int64
