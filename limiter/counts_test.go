@@ -48,7 +48,7 @@ func TestCountsHaveNoUseTwiceWhileRepliesAreLate(t *testing.T) {
 			}
 			time.Sleep(5 * time.Second)
 
-			// All uses are confirmed, and a new term begins. Nodes of 0.6.0 save the sum with Unreported.
+			// All uses are confirmed, and a new term begins.
 			c.mu.Lock()
 			c.slow = delay
 			c.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 // A request to the successor has the arguments of a Decide: the number of charges (1), and for each the length and
 // definition of its rule, key (16), cost and mode (1). If a charge has a hold, there follow requestHolds (1), and for
 // each charge id, tokens and whole (1). The arguments of a Settle are one charge of cost 0, requestSettle (1), id and
-// cost. Older processes do not read these.
+// cost.
 func appendRequest(b []byte, charges []Charge) []byte {
 	b = append(b, byte(len(charges)))
 	for i := range charges {
@@ -34,7 +34,7 @@ const (
 	requestSettle = 's'
 )
 
-// The modes of a charge. Versions up to 0.8 read modeBurstPaid as modeEnforced.
+// The modes of a charge.
 const (
 	modeEnforced = iota
 	modeShadow
@@ -82,8 +82,8 @@ func (l *Limiter) ServeForwarded(request []byte) ([]byte, error) {
 	if r.Bad() {
 		return nil, errFormat
 	}
-	// The predecessor's other requests wait behind this one, and versions up to 0.8 take this process for dead after two
-	// seconds. So the wait is brief, and the predecessor asks again: see Handover.decide.
+	// The predecessor's other requests wait behind this one. So the wait is brief, and the predecessor asks again: see
+	// Handover.decide.
 	d := Decision{waited: waitTime{brief: true}}
 	if kind == requestSettle {
 		l.Settle(l.clock(), &charges[0], cost)
@@ -94,7 +94,7 @@ func (l *Limiter) ServeForwarded(request []byte) ([]byte, error) {
 }
 
 // append appends the decision as a response. After the quotas, a byte has bit i set when no authority has replied about
-// charge i, and then comes what is held for each, if anything is. Older processes neither write nor read these.
+// charge i, and then comes what is held for each, if anything is.
 func (d *Decision) append(b []byte) []byte {
 	b = append(b, fields.Flag(d.Admitted), byte(d.Zone), byte(d.Tightest), d.WouldRefuse)
 	for _, n := range []int64{d.Limit, d.Remaining, d.ResetUnixSec, int64(d.RetryAfter)} {
@@ -140,11 +140,9 @@ func parseResponse(b []byte, charges int, d *Decision) error {
 			return errFormat
 		}
 	}
-	if len(r.Rest()) > 0 {
-		unanswered := r.Byte()
-		for i := range d.Quotas[:charges] {
-			d.Quotas[i].Unanswered = unanswered>>i&1 == 1
-		}
+	unanswered := r.Byte()
+	for i := range d.Quotas[:charges] {
+		d.Quotas[i].Unanswered = unanswered>>i&1 == 1
 	}
 	for i := 0; i < charges && len(r.Rest()) > 0; i++ {
 		d.Quotas[i].Held = r.Varint()

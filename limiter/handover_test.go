@@ -301,11 +301,6 @@ func TestAResponseSaysWhichQuotasAreUnknown(t *testing.T) {
 	if err := parseResponse(response, 3, &got); err != nil || got != sent {
 		t.Errorf("%v, got %+v, want %+v", err, got, sent)
 	}
-	// An older successor does not send the last byte.
-	sent.Quotas[1].Unanswered = false
-	if err := parseResponse(response[:len(response)-1], 3, &got); err != nil || got != sent {
-		t.Errorf("without the last byte: %v, got %+v, want %+v", err, got, sent)
-	}
 }
 
 func FuzzImport(f *testing.F) {

@@ -9,8 +9,8 @@ import (
 // it sorts them into the front of its list, where takes and the journal do not look at them, and shortens their logs.
 //
 // A folded row keeps its name and its numbers, and is opened again when something new is known of it. So copies merge
-// as they would without folds, at any node and in any version. Rows are not added up into one, because a version that
-// does not know which rows the sum contains would count those of an old copy a second time.
+// as they would without folds. Rows are not added up into one, because a node that does not know which rows the sum
+// contains would count those of an old copy a second time.
 
 // FoldAbove is the number of rows up to which a table folds none. take.lua has the same number.
 const FoldAbove = 16

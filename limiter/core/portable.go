@@ -105,7 +105,7 @@ func (g *Table) addRow(now Stamp, r *PortableRow, maxRuns int) *tableRow {
 }
 
 // mergeRow merges the row of an incarnation that both know. In a row that was reclaimed, the held tokens were
-// counted as returned (by earlier versions, as used), which the incarnation itself never reported. So two such
+// counted as returned (in some stored rows, as used), which the incarnation itself never reported. So two such
 // rows, or one and the incarnation's last report, may add up to more than was granted. Granted is then
 // raised: too much may count as used, never too little.
 func (g *Table) mergeRow(now Stamp, l Limit, row *tableRow, r *PortableRow, maxRuns int) {

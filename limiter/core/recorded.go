@@ -7,8 +7,8 @@ import "cmp"
 // much was spent and when, and shrinks as uses from before then arrive. Later uses count in addition.
 //
 //	Used      the uses that it stands in for, all under the stamp at which they were last found missing
-//	Returned  Take.Spent at that time; 0 from 0.7.0 and earlier, whose row never shrinks
-//	Granted   the sum of both, so that the row holds nothing in any version
+//	Returned  Take.Spent at that time; 0 in a row that 0.7.0 or earlier has stored, which never shrinks
+//	Granted   the sum of both, so that the row holds nothing
 //	Seq       how often uses were found missing
 //
 // Because Used can fall, copies of this row do not merge field by field: the newer one replaces the other.

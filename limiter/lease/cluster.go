@@ -41,8 +41,9 @@ func (v *view) spender() core.Incarnation { return v.incarnation }
 // size is the number of members, with this node.
 func (v *view) size() int { return len(v.members) }
 
-// leasesStand reports whether nodes may hold tokens of idle keys: see survey.
-func (v *view) leasesStand() bool { return v.standing }
+// leasesStand reports whether nodes may hold tokens of idle keys. They may when the other nodes can recall them, and
+// gossip their tallies.
+func (v *view) leasesStand() bool { return !v.o.Alone }
 
 // awaitsRows reports whether this node or a member in touch has yet to send all that it knows in this term.
 func (v *view) awaitsRows(now Instant) bool {
@@ -72,11 +73,9 @@ func (v *view) sendToSpenders(are func(core.Incarnation) bool, m Message) (sent 
 	return sent
 }
 
-// sendTallies sends updates to all members that can read them.
+// sendTallies sends updates to all other members.
 func (v *view) sendTallies(updates []TallyUpdate) {
 	for _, p := range v.peers {
-		if !p.lacksTallies {
-			v.send(p.name, Message{Kind: MsgTallies, Tallies: updates})
-		}
+		v.send(p.name, Message{Kind: MsgTallies, Tallies: updates})
 	}
 }

@@ -45,7 +45,7 @@ func (n *Node) RedisLacksTakes() bool {
 // HasReceiver reports whether anybody takes the counts of a departing node: Redis, or a node that stays.
 func (n *Node) HasReceiver(now Instant) bool {
 	if n.ownersRule() {
-		return n.allKnowStatus && n.hasHeirs(now)
+		return n.hasHeirs(now)
 	}
 	return n.termID != 0 && (n.RedisUp() || n.hasHeirs(now))
 }
@@ -93,7 +93,7 @@ func (m *membership) staying() []Member { return m.withoutLeaving(m.members) }
 
 // awaitsOwners is AwaitsHeirs while owners keep the allocation tables.
 func (d *departure) awaitsOwners(now Instant) bool {
-	if !d.view.allKnowStatus || !d.view.hasHeirs(now) { // earlier versions would keep this node as an owner
+	if !d.view.hasHeirs(now) {
 		return false
 	}
 	incomplete := func(p *peer) bool { return p.stays(now) && p.completed != d.view.termID }

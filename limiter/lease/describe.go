@@ -74,8 +74,7 @@ type NodeUsage struct {
 	Incarnation uint64 `json:"replica"`
 	Used        int64  `json:"used"`   // since the incarnation began, reported or not
 	Window      int64  `json:"window"` // of these, still inside the window
-	// Reset is the time until the oldest of them leaves the window. 0: none is inside, or the node's version
-	// does not report it.
+	// Reset is the time until the oldest of them leaves the window. 0: none is inside.
 	Reset time.Duration `json:"reset,omitempty"`
 }
 
@@ -131,7 +130,7 @@ func (n *Node) currentTable(k Key) *keyTable {
 type Count struct {
 	Own        int64 `json:"o,omitempty"` // by this node
 	Unreported int64 `json:"u,omitempty"` // of these, the ones that the authority may not know
-	Unsent     int64 `json:"s,omitempty"` // of these, the ones that it cannot know; 0 from 0.6.0 and earlier
+	Unsent     int64 `json:"s,omitempty"` // of these, the ones that it cannot know
 	Table      int64 `json:"t,omitempty"` // by all nodes, as far as reported; 0 also when the table is elsewhere
 	Lent       int64 `json:"l,omitempty"` // of this node's own share; the authority may not even know them as held
 }

@@ -24,16 +24,11 @@ func (d *distance) observe(took time.Duration) {
 	*d += (measured - *d) / 8
 }
 
-// survey updates what depends on all other nodes: the longest round trip, and whether leases may stand. They may when
-// the other nodes can recall them, and gossip their tallies.
+// survey updates the longest round trip.
 func (v *view) survey() {
 	longest := v.redis.roundTrip
-	v.standing = !v.o.Alone
-	v.allKnowStatus = true
 	for _, p := range v.peers {
 		longest = max(longest, p.roundTrip)
-		v.standing = v.standing && !p.lacksTallies
-		v.allKnowStatus = v.allKnowStatus && p.knowsStatus
 	}
 	v.roundTrip = time.Duration(longest)
 }

@@ -36,7 +36,7 @@ func TestGrowthWithReplacedProcesses(t *testing.T) {
 				second()
 			}
 		})
-		_, bytes := n.transfer.itemsOf(now, MsgRows, it.Key)
+		_, bytes := n.transfer.itemOf(now, it.Key)
 		g.Figure("its table for another node", growth.Linear, "bytes in messages", int64(bytes))
 	})
 }

@@ -36,10 +36,10 @@ type inquiry struct {
 // rowsEach bounds the rows in one MsgKnown, so that it fits. A key with more is granted when the term is complete.
 const rowsEach = 1024
 
-// possible reports whether the term waits only for rows, and all members answer inquiries.
+// possible reports whether the term waits only for rows, and this node has heard from all members.
 func (q *inquiries) possible() bool {
-	earlierVersion := func(p *peer) bool { return !p.knowsInquiries }
-	return q.o.Available && q.takeover.collects() && !slices.ContainsFunc(q.view.peers, earlierVersion)
+	unheard := func(p *peer) bool { return !p.heardFrom }
+	return q.o.Available && q.takeover.collects() && !slices.ContainsFunc(q.view.peers, unheard)
 }
 
 // settled reports whether all members have said what they know of the key of a take. If they have not and requests

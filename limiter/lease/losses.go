@@ -139,7 +139,7 @@ func (l *losses) notePartitioned(now Instant) {
 		case !met: // a new incarnation reports to Redis first
 			l.view.noteAlive(s.Incarnation, at)
 		case at-heard <= int64(partitionedAfter):
-		case l.successor(s.Incarnation) != nil: // earlier versions go on reporting while they drain after an upgrade
+		case l.successor(s.Incarnation) != nil: // a predecessor beats until its successor has taken over
 			l.view.noteAlive(s.Incarnation, at)
 		default:
 			l.partitionedNS[s.Incarnation] = max(l.partitionedNS[s.Incarnation], at)
@@ -231,7 +231,7 @@ func (l *losses) rows(now Instant) (rows []core.PortableRow) {
 			row(0, r, false, l.partitionedNS[r])
 		}
 	}
-	return rows[:min(len(rows), maxNames)] // earlier versions read no more
+	return rows[:min(len(rows), maxNames)] // so they fit into a message
 }
 
 // learn adds the losses in the rows of another node.

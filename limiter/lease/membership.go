@@ -32,6 +32,7 @@ type peer struct {
 	incarnation core.Incarnation // the one that spends at the member
 	joinedNS    int64
 	heardNS     int64
+	heardFrom   bool // this process has got a ping or a pong from it
 
 	// When the last ping was sent that the member has answered: at all, in our term, directly, and through via.
 	anyNS, echoNS, directNS, viaNS int64
@@ -39,28 +40,21 @@ type peer struct {
 	pingedNS                       int64  // when the last ping was sent
 	used                           bool   // other messages were sent to it since
 
-	termID         uint64
-	presented      uint64 // the term in which it has presented its own rows
-	transferred    uint64 // the term in which it has sent all that it knows
-	witnessed      uint64 // the term in which it uses witnesses
-	plain          bool   // its version knows neither relays nor witnesses
-	lacksTallies   bool   // its version knows neither tallies nor core.Reply.Held
-	knowsRollCalls bool   // its last ping has said so
-	roundTrip      distance
-	redisUp        bool
-	mayVote        bool
-	startedToo     bool // it had no vote at a time when this node had none
+	termID      uint64
+	presented   uint64 // the term in which it has presented its own rows
+	transferred uint64 // the term in which it has sent all that it knows
+	witnessed   uint64 // the term in which it uses witnesses
+	roundTrip   distance
+	redisUp     bool
+	mayVote     bool
+	startedToo  bool // it had no vote at a time when this node had none
 
-	knowsStatus    bool
-	knowsFolds     bool
-	knowsInquiries bool
-	knowsRevisions bool
-	revision       uint64 // of its voters in the term termID: see revision.go
-	presenting     bool   // see Status.Presenting
-	redis          uint64 // see view.redisIdentity
-	completed      uint64 // the term in which it has seen all nodes send all that they know
-	leaving        bool   // see departure.go
-	released       bool   // it is leaving, and a complete term has all that it knew
+	revision   uint64 // of its voters in the term termID: see revision.go
+	presenting bool   // see Status.Presenting
+	redis      uint64 // see view.redisIdentity
+	completed  uint64 // the term in which it has seen all nodes send all that they know
+	leaving    bool   // see departure.go
+	released   bool   // it is leaving, and a complete term has all that it knew
 }
 
 // inTouch reports whether the member has answered a recent ping.

@@ -35,20 +35,16 @@ type Message struct {
 	TermID uint64 // the sender's
 
 	// Of pings and pongs.
-	SentNS       int64            // when the ping was sent, on the clock of its sender
-	Incarnation  core.Incarnation // the one that spends at the sender
-	RedisUp      bool             // Redis answers the sender
-	MayVote      bool             // the sender would know of a newer term, so it may vote
-	Presented    bool             // in this term, the sender has presented its own rows
-	Transferred  bool             // in this term, the sender has sent all that it knows
-	Extended     bool             // the sender knows relays and witnesses
-	KnowsTallies bool             // the sender knows MsgTallies, MsgRollCall and core.Reply.Held
-	Witnessed    bool             // in this term, the sender uses witnesses
-	KnowsStatus  bool             // the sender knows Status and core.Reply.WrittenOff
-	Status       Status           // zero unless both nodes know it
+	SentNS      int64            // when the ping was sent, on the clock of its sender
+	Incarnation core.Incarnation // the one that spends at the sender
+	RedisUp     bool             // Redis answers the sender
+	MayVote     bool             // the sender would know of a newer term, so it may vote
+	Presented   bool             // in this term, the sender has presented its own rows
+	Transferred bool             // in this term, the sender has sent all that it knows
+	Witnessed   bool             // in this term, the sender uses witnesses
+	Status      Status           // zero if the message has none: see wire.go
 
-	All            bool // of MsgRecall: half of the tokens are not enough
-	KnowsRevisions bool // of MsgTerm: the sender knows Term.Revision, even if it has left it out
+	All bool // of MsgRecall: half of the tokens are not enough
 
 	Term     *Term         // of MsgTerm
 	Relay    *Relay        // of MsgRelay
@@ -59,14 +55,11 @@ type Message struct {
 
 // Status is what pings and pongs say beyond their flags.
 type Status struct {
-	Leaving        bool   // see departure.go
-	Complete       bool   // the sender has seen all nodes send all that they know in this term
-	Presenting     bool   // the sender is presenting its own rows, and gets on with it
-	KnowsFolds     bool   // the sender also merges MsgRows while Redis is the authority
-	KnowsInquiries bool   // the sender knows MsgInquiry
-	KnowsRevisions bool   // the sender knows Status.Revision and Term.Revision
-	Redis          uint64 // see view.redisIdentity
-	Revision       uint64 // see view.revision; 0 unless both nodes know it
+	Leaving    bool   // see departure.go
+	Complete   bool   // the sender has seen all nodes send all that they know in this term
+	Presenting bool   // the sender is presenting its own rows, and gets on with it
+	Redis      uint64 // see view.redisIdentity
+	Revision   uint64 // see view.revision; 0: the sender has none, or has left it out
 }
 
 // Relay is a message between two members that do not reach each other.

@@ -132,7 +132,6 @@ func (n *Node) receive(now Instant, from, via Member, m *Message) {
 		n.departure.passOnCopies(m.Items)
 	case kind == MsgCopied && current:
 		n.copier.confirmed(from, m.Items)
-		n.transfer.confirmed(from, m.Items)
 
 	case kind == MsgRows && current && byOwners:
 		n.transfer.merge(now, from, m.Items)
@@ -144,7 +143,6 @@ func (n *Node) receive(now Instant, from, via Member, m *Message) {
 
 	case kind == MsgPing || kind == MsgPong:
 		n.receivePing(now, p, via, m, n.takeover.progress())
-		p.lacksTallies = !m.KnowsTallies
 		if kind == MsgPong {
 			p.roundTrip.observe(now.since(m.SentNS))
 		}
@@ -154,7 +152,7 @@ func (n *Node) receive(now Instant, from, via Member, m *Message) {
 	case kind == MsgTake && m.TermID < n.termID && byOwners:
 		n.sendTerm(from)
 	case kind == MsgTerm && m.Term != nil && m.Term.By == ByRedis && m.Term.ID == n.termID && n.knowsTerm():
-		n.receiveVoters(m)
+		n.receiveVoters(*m.Term)
 	case kind == MsgTerm && m.Term != nil:
 		n.receiveTerm(now, *m.Term)
 	case kind == MsgRelay && m.Relay.To == n.o.Self:
@@ -186,9 +184,6 @@ func (m *membership) post(e Envelope) {
 // postVia puts a message into the outbox, for the way through via, or the direct way when via is 0.
 func (m *membership) postVia(via Member, e Envelope) {
 	if via != 0 {
-		if !m.readsRevisions(via) { // a relay reads what it passes on
-			e.Message = e.withoutRevision()
-		}
 		relay := &Relay{From: m.o.Self, To: e.To, Message: e.Message}
 		e.Message = Message{Kind: MsgRelay, Relay: relay}
 		e.To = via

@@ -8,8 +8,7 @@ import (
 
 // A request may turn out to cost more tokens than its node has. The node then takes them without a grant, as it does
 // with its own share: its row says that they were granted. The authority treats them as tokens that it had forgotten,
-// and grants nothing before the sum fits the limit again. So overdrafts need no message of their own, and any version
-// of an owner, or Redis, counts them.
+// and grants nothing before the sum fits the limit again. So overdrafts need no message of their own.
 
 // Overdrawer is a LocalBucket that may take tokens without a grant.
 type Overdrawer interface {

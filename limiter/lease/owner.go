@@ -96,13 +96,7 @@ func (o *owner) grant(now Instant, t *keyTable, take core.Take, wait time.Durati
 		o.transfer.queue(t.key, o.view.keepers(t.key))
 		o.tables.journal.drainedNS = never
 	}
-	held, writtenOff := t.Totals()
-	if o.view.standing {
-		r.Held = held
-	}
-	if o.view.allKnowStatus {
-		r.WrittenOff = writtenOff
-	}
+	r.Held, r.WrittenOff = t.Totals()
 	return r, ok
 }
 

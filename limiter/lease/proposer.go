@@ -115,7 +115,8 @@ func (p *proposer) leads(now Instant, voters []uint32) bool {
 	if !p.view.knowsTerm() && p.view.termAge(now) > turn {
 		return true
 	}
-	// A node that gives up its vote leads as long as the term names it, because earlier versions expect that.
+	// A node that gives up its vote leads as long as the term names it, because nodes that have not heard of
+	// that wait for it.
 	voters = slices.Concat(voters, p.view.electorate(now, voters))
 	i := slices.IndexFunc(here, func(node uint32) bool { return slices.Contains(voters, node) })
 	return i >= 0 && here[i] == nodeOf(p.o.Self)
@@ -139,9 +140,7 @@ func (p *proposer) nextTerm(now Instant, voters []uint32, first bool) Term {
 	}
 	next.Owners = p.view.withoutLeaving(next.Owners)
 	slices.Sort(next.Owners)
-	// Earlier versions know no witnesses, and drop Term.Witnessed when they pass a term on.
-	next.Witnessed = len(next.Voters) >= witnessVoters && len(next.Owners) >= 3 &&
-		!slices.ContainsFunc(p.view.peers, func(other *peer) bool { return other.plain })
+	next.Witnessed = len(next.Voters) >= witnessVoters && len(next.Owners) >= 3
 	next.CompleteOwners = p.view.term.CompleteOwners
 	next.CompleteWitnessed = p.view.term.CompleteWitnessed && p.view.term.Witnessed
 	if p.view.ownersRule() && p.takeover.completeTermID == p.view.termID {

@@ -17,14 +17,14 @@ func (p *peer) linkIsIdle() bool { return !p.used && p.directNS >= p.pingedNS }
 
 // chooseRoute tries the next member as a relay to p while no way works. It is called before each ping.
 func (m *membership) chooseRoute(now Instant, p *peer) {
-	direct := p.plain || now.since(p.directNS) <= routeFor
+	direct := now.since(p.directNS) <= routeFor
 	if !direct && p.via != 0 && now.since(p.viaNS) <= routeFor {
 		return
 	}
 	last := slices.IndexFunc(m.peers, func(relay *peer) bool { return relay.name == p.via })
 	p.via = 0
 	for i := 0; i < len(m.peers) && !direct && p.via == 0; i++ {
-		if relay := m.peers[(last+1+i)%len(m.peers)]; !relay.plain && now.since(relay.directNS) <= routeFor {
+		if relay := m.peers[(last+1+i)%len(m.peers)]; now.since(relay.directNS) <= routeFor {
 			p.via = relay.name
 		}
 	}

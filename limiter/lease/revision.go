@@ -6,10 +6,6 @@ import "slices"
 // their leases again. So each list of voters has a number, its revision, and the greater one applies. Pings tell it,
 // and a node sends its term to a peer that is behind. That repairs a lost announcement. A node that was cut off has a
 // lower revision than the nodes that went on, so they ignore its voters, and it proposes nothing until it has theirs.
-//
-// Versions up to 0.10.0 know no revisions, and cannot read a message that has one. Their changes apply as they arrive,
-// and each receiver gives them a revision of its own. They get each change once, and no repetition, because they
-// could not tell an old list from a new one.
 
 // revision is that of the present term's voters. It is 0 unless Redis is the authority and this node knows the term.
 func (v *view) revision() uint64 {
@@ -36,7 +32,7 @@ func (v *view) missesVoters(now Instant) bool {
 	})
 }
 
-// numberVoters gives a revision to voters that have come from an earlier version, if a majority of them is in touch.
+// numberVoters gives a revision to voters that have come without one (see wire.go), if a majority of them is in touch.
 // Nodes that differ in such voters would otherwise never notice.
 func (v *view) numberVoters(now Instant) {
 	unnumbered := v.term.Revision == 0 && v.term.By == ByRedis && v.term.ID != 0 && v.knowsTerm()
@@ -45,30 +41,9 @@ func (v *view) numberVoters(now Instant) {
 	}
 }
 
-// receiveVoters processes a MsgTerm of the present term, in which Redis is the authority.
-func (v *view) receiveVoters(m *Message) {
-	t := *m.Term
-	if !m.KnowsRevisions && !slices.Equal(t.Voters, v.term.Voters) {
-		t.Revision = v.nextRevision()
-	}
+// receiveVoters processes a message with the present term, in which Redis is the authority.
+func (v *view) receiveVoters(t Term) {
 	if t.Revision > v.term.Revision {
 		v.changeVoters(t)
 	}
-}
-
-// withoutRevision returns the message without the revision that a ping, a pong or a term may have.
-func (m Message) withoutRevision() Message {
-	m.Status.Revision = 0
-	if m.Term != nil {
-		t := *m.Term
-		t.Revision = 0
-		m.Term = &t
-	}
-	return m
-}
-
-// readsRevisions reports whether a member's pings have said that it does.
-func (m *membership) readsRevisions(name Member) bool {
-	p := m.peer(name)
-	return p != nil && p.knowsRevisions
 }

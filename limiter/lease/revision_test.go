@@ -1,7 +1,6 @@
 package lease
 
 import (
-	"bytes"
 	"slices"
 	"testing"
 	"time"
@@ -25,10 +24,9 @@ func followerOfRedis(revision uint64) *Node {
 
 // hear passes a ping or a pong of the same term to n.
 func hear(n *Node, kind MessageKind, from uint32, status Status) {
-	status.KnowsFolds = true
 	n.Receive(revisionNow, memberNamed(from), &Message{
 		Kind: kind, TermID: redisTermID, SentNS: revisionNow.MonoNS, Incarnation: memberNamed(from), MayVote: true,
-		RedisUp: true, Extended: true, KnowsTallies: true, KnowsStatus: true, Status: status,
+		RedisUp: true, Status: status,
 	})
 }
 
@@ -39,18 +37,17 @@ func sendsTerm(n *Node) bool {
 func TestOnlyNewerVotersApply(t *testing.T) {
 	const own = 3 << 16
 	for _, c := range []struct {
-		name           string
-		revision       uint64
-		knows, applies bool
+		name     string
+		revision uint64
+		applies  bool
 	}{
-		{"a greater revision", own + 1, true, true},
-		{"a lower revision", own - 1, true, false},
-		{"a revision that was left out", 0, true, false},
-		{"a change by an earlier version", 0, false, true},
+		{"a greater revision", own + 1, true},
+		{"a lower revision", own - 1, false},
+		{"a revision that was left out", 0, false},
 	} {
 		n := followerOfRedis(own)
 		term := &Term{ID: redisTermID, Revision: c.revision, Voters: []uint32{1, 2, 4}}
-		n.Receive(revisionNow, memberNamed(2), &Message{Kind: MsgTerm, Term: term, KnowsRevisions: c.knows})
+		n.Receive(revisionNow, memberNamed(2), &Message{Kind: MsgTerm, Term: term})
 		if slices.Equal(n.Voters(), term.Voters) != c.applies || (n.revision() > own) != c.applies {
 			t.Errorf("%s: voters %v of revision %x, want a change: %v", c.name, n.Voters(), n.revision(), c.applies)
 		}
@@ -59,17 +56,11 @@ func TestOnlyNewerVotersApply(t *testing.T) {
 
 func TestOnlyAPeerThatIsBehindGetsTheVotersAgain(t *testing.T) {
 	const own = 3 << 16
-	for status, want := range map[Status]bool{
-		{KnowsRevisions: true, Revision: own - 1}: true,
-		{KnowsRevisions: true}:                    true,
-		{KnowsRevisions: true, Revision: own}:     false,
-		{KnowsRevisions: true, Revision: own + 1}: false,
-		{}: false,
-	} {
+	for revision, want := range map[uint64]bool{0: true, own - 1: true, own: false, own + 1: false} {
 		n := followerOfRedis(own)
-		hear(n, MsgPing, 2, status)
+		hear(n, MsgPing, 2, Status{Revision: revision})
 		if got := sendsTerm(n); got != want {
-			t.Errorf("after a ping with %+v, it sends the term: %v, want %v", status, got, want)
+			t.Errorf("after a ping with the revision %x, it sends the term: %v, want %v", revision, got, want)
 		}
 	}
 }
@@ -80,7 +71,7 @@ func TestALeaderThatIsBehindChangesNoVoters(t *testing.T) {
 	for revision, want := range map[uint64][]uint32{own: {1, 2}, own + 1: {1, 2, 3}} {
 		n := followerOfRedis(own)
 		n.SetLeft([]uint32{3})
-		hear(n, MsgPong, 2, Status{KnowsRevisions: true, Revision: revision})
+		hear(n, MsgPong, 2, Status{Revision: revision})
 		n.Tick(revisionNow)
 		if got := n.Voters(); !slices.Equal(got, want) {
 			t.Errorf("beside a peer with revision %x: voters %v, want %v", revision, got, want)
@@ -88,41 +79,16 @@ func TestALeaderThatIsBehindChangesNoVoters(t *testing.T) {
 	}
 }
 
-func TestVotersOfAnEarlierVersionGetARevisionOnlyWithAMajority(t *testing.T) {
+func TestVotersWithoutARevisionGetOneOnlyWithAMajority(t *testing.T) {
 	n := followerOfRedis(0)
 	n.Tick(revisionNow)
 	if n.revision() != 0 {
 		t.Errorf("an isolated node has revision %x, want none", n.revision())
 	}
-	hear(n, MsgPong, 2, Status{KnowsRevisions: true})
+	hear(n, MsgPong, 2, Status{})
 	n.Tick(revisionNow)
 	if n.revision() == 0 {
 		t.Error("a node with a majority has no revision")
-	}
-}
-
-// Node 2 is an earlier version, and relays the messages to node 3.
-func TestAnEarlierVersionGetsNoRevision(t *testing.T) {
-	n := followerOfRedis(3 << 16)
-	n.peer(memberNamed(3)).via = memberNamed(2)
-	hear(n, MsgPing, 2, Status{})
-	hear(n, MsgPing, 3, Status{KnowsRevisions: true})
-	n.announceTerm()
-	n.send(memberNamed(3), n.pingTo(n.peer(memberNamed(3)), MsgPing, 0, progress{}))
-	relayed := 0
-	for _, e := range n.Outbox() {
-		m := e.Message
-		if m.Relay != nil {
-			m = m.Relay.Message
-			relayed++
-		}
-		has := m.Status.Revision != 0 || (m.Term != nil && m.Term.Revision != 0)
-		if want := e.To == memberNamed(3); has != want {
-			t.Errorf("a message of kind %d to %x has a revision: %v, want %v", m.Kind, e.To, has, want)
-		}
-	}
-	if relayed == 0 {
-		t.Error("nothing was relayed")
 	}
 }
 
@@ -132,11 +98,6 @@ func TestTheRevisionSurvivesAnUpgrade(t *testing.T) {
 		successor := NewNode(Options{Self: 1<<32 | 8, Redis: true, Nonce: func() uint32 { return 99 }})
 		if err := successor.ImportState(head); err != nil || successor.revision() != revision {
 			t.Errorf("revision %x, %v, want %x", successor.revision(), err, revision)
-		}
-		// The term as 0.10.0 reads it: its length, version, kind, no flags, two IDs, Redis, and the four lists.
-		term := []byte{24, 1, 3, 0, 0, 0x80, 0x80, 0x14, 0, 3, 1, 0, 0, 0, 2, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0}
-		if !bytes.Contains(head, term) {
-			t.Errorf("the state %x lacks the term %x", head, term)
 		}
 	}
 }

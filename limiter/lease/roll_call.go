@@ -81,7 +81,7 @@ func (v *view) currentRoster(now Instant, own progress) uint64 {
 	sum := rosterEntry(v.o.Self, &self) // the sum does not depend on the order
 	for _, p := range v.peers {
 		linked := p.via == 0 && now.since(p.directNS) <= routeFor
-		if p.plain || !p.knowsRollCalls || !p.mayVote || p.termID != v.termID || !linked || p.leaving {
+		if !p.heardFrom || !p.mayVote || p.termID != v.termID || !linked || p.leaving {
 			return 0
 		}
 		sum += rosterEntry(p.name, &Message{

@@ -30,7 +30,6 @@ type pingNode struct {
 	offsetNS int64
 	own      progress
 	stopped  bool
-	released bool // of a version without roll calls
 
 	// The truth: when it last ran in each term, and as each incarnation.
 	followedNS map[uint64]int64
@@ -94,9 +93,6 @@ func (w *pingNet) flush(from int) {
 		m, err := Parse(e.Append(nil))
 		if err != nil {
 			w.t.Fatal(err)
-		}
-		if w.nodes[from].released || w.nodes[to].released {
-			m.KnowsTallies = false
 		}
 		delay := w.delay
 		if w.rnd.Float64() < w.late {
@@ -233,16 +229,14 @@ func TestIdleMessagesOfANodeDoNotGrowWithTheCluster(t *testing.T) {
 	}
 }
 
-func TestAllPingAllInSmallClustersAndBesideReleasedNodes(t *testing.T) {
-	for size, released := range map[int]bool{rollCallFrom - 1: false, 12: true} {
-		w := newPingNet(t, 1, size)
-		w.nodes[3].released = released
-		w.run(20 * time.Second)
-		w.run(5 * time.Second)
-		pings := 10 * size * (size - 1)
-		if got, want := fmt.Sprint(w.sent), fmt.Sprint(map[MessageKind]int{MsgPing: pings, MsgPong: pings}); got != want {
-			t.Errorf("%d nodes have sent %s in 5 s, want %s", size, got, want)
-		}
+func TestAllPingAllInSmallClusters(t *testing.T) {
+	const size = rollCallFrom - 1
+	w := newPingNet(t, 1, size)
+	w.run(20 * time.Second)
+	w.run(5 * time.Second)
+	pings := 10 * size * (size - 1)
+	if got, want := fmt.Sprint(w.sent), fmt.Sprint(map[MessageKind]int{MsgPing: pings, MsgPong: pings}); got != want {
+		t.Errorf("%d nodes have sent %s in 5 s, want %s", size, got, want)
 	}
 }
 

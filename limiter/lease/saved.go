@@ -227,12 +227,12 @@ func (l *lease) appendSaved(b []byte, now Instant) []byte {
 	return appendRows(appendLimit(appendKey(append(b, savedLease), l.key), l.limit()), rows)
 }
 
-// appendSaved appends rows of the table, in records that earlier versions can read.
+// appendSaved appends a record with rows of the table, if there are any.
 func (k *keyTable) appendSaved(b []byte, rows []core.PortableRow) []byte {
-	for part := range slices.Chunk(rows, maxNames) {
-		b = appendRows(appendLimit(appendKey(append(b, savedTable), k.key), k.limit()), part)
+	if len(rows) == 0 {
+		return b
 	}
-	return b
+	return appendRows(appendLimit(appendKey(append(b, savedTable), k.key), k.limit()), rows)
 }
 
 func (a *savedAuthority) append(b []byte) []byte {

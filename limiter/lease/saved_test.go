@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/fields"
 	"sluice/limiter/core"
 )
 
@@ -96,26 +95,6 @@ func monthOfRows(processes int, limit Limit) Item {
 		})
 	}
 	return it
-}
-
-func TestEarlierVersionsCanReadTheJournalOfALargeTable(t *testing.T) {
-	now := Instant{MonoNS: int64(time.Hour)}
-	n := NewNode(Options{Self: 1<<32 | 7, Saves: true})
-	n.tables.merge(now, monthOfRows(10_000, monthly))
-	k := n.tables.list[0]
-	r := wireReader{fields.Of(k.appendSaved(nil, k.rows(now, nil)))}
-	total := 0
-	for len(r.Rest()) > 0 && !r.Bad() {
-		_, _, _ = r.Byte(), r.key(), r.limit()
-		rows := len(r.rows())
-		if rows > releasedRows {
-			t.Errorf("a record has %d rows", rows)
-		}
-		total += rows
-	}
-	if total != 10_000 {
-		t.Errorf("the records have %d rows", total)
-	}
 }
 
 // The records of an hourly quota are skipped after an hour. Folded rows have no later ones.

@@ -18,13 +18,8 @@ import (
 // back in time are not spent twice. Where the authority may not know the predecessor's rows, they are among
 // the allocation tables, and are presented like those of any incarnation that cannot present them itself.
 //
-// When the two processes read different clocks, the state is only the term. A restarted node must wait for
-// three seconds before it has a vote, since it may have followed a term that it does not remember. A
-// successor remembers.
-//
 // The format, integers as varints unless a size is given:
 //
-//	a term alone: a message, see wire.go
 //	head:  version (1)  'h'  self (8)  length, term as a message  transferred (1)
 //	       completeTermID  Redis's greatest term  quorateNS  termNS  startNS  contactNS
 //	       members: count, and of each: name (8), and of self the term's revision, and of others
@@ -37,9 +32,8 @@ import (
 //	losses: version (1)  'l'  monoNS  rows (see losses.rows)  and of each key until the end: key (16)  runs
 //	runs:  count, and of each: stamp  uses
 const (
-	stateVersion = 3 // wireVersion is 1
-	// stateWitnessed is the version in a term with witnesses; its head ends with witnessedTermID. A successor that
-	// knows no witnesses cannot read it and starts as a new member. It would break the promise to use them.
+	stateVersion = 3
+	// stateWitnessed is the version in a term with witnesses; its head ends with witnessedTermID.
 	stateWitnessed = 4
 	stateHead      = 'h'
 	stateTables    = 'b'
@@ -60,7 +54,9 @@ func (n *Node) ExportState(now Instant, leave func(part []byte)) {
 	if !n.mayVote || n.termID == 0 || !n.knowsTerm() {
 		return
 	}
-	term := Message{Kind: MsgTerm, Term: &n.term}.withoutRevision() // the successor may be an earlier version
+	unnumbered := n.term
+	unnumbered.Revision = 0 // the head has it among the members
+	term := Message{Kind: MsgTerm, Term: &unnumbered}
 	transferred := n.transfer.done()
 	for _, l := range n.leases.list {
 		transferred = n.exportLease(now, l) && transferred
@@ -82,7 +78,7 @@ func (n *Node) ExportState(now Instant, leave func(part []byte)) {
 	}
 }
 
-// appendLosses returns the part of the state about losses, or nil. A successor that does not know it goes on without.
+// appendLosses returns the part of the state about losses, or nil.
 func (n *Node) appendLosses(now Instant) []byte {
 	l := n.losses
 	if len(l.list) == 0 && !n.LostQuotas() {
@@ -160,7 +156,7 @@ func (n *Node) appendHead(b, term []byte, transferred bool) []byte {
 		b = le.AppendUint64(b, uint64(m))
 		p := n.peer(m)
 		if p == nil {
-			b = binary.AppendVarint(b, int64(n.term.Revision)) // versions up to 0.10.0 write 0, and skip it
+			b = binary.AppendVarint(b, int64(n.term.Revision))
 			continue
 		}
 		b = binary.AppendVarint(b, p.joinedNS)
@@ -170,7 +166,8 @@ func (n *Node) appendHead(b, term []byte, transferred bool) []byte {
 			b = binary.AppendVarint(b, at)
 		}
 		b = binary.AppendUvarint(b, p.transferred)
-		b = append(b, fields.Flag(p.redisUp)*flagRedisUp|fields.Flag(p.mayVote)*flagMayVote|fields.Flag(!p.plain)*flagExtended)
+		// Without flagExtended, a successor of 0.11.0 would use no relays and witnesses until it has heard from p.
+		b = append(b, fields.Flag(p.redisUp)*flagRedisUp|fields.Flag(p.mayVote)*flagMayVote|flagExtended)
 	}
 	for _, moments := range []map[core.Incarnation]int64{n.heard, n.losses.partitionedNS} {
 		b = binary.AppendUvarint(b, uint64(len(moments)))
@@ -219,38 +216,28 @@ func appendRuns(b []byte, runs []core.Run) []byte {
 // the member Member. ErrMessage means that the predecessor's version is unknown; the node can start without
 // the state. After any other error the node has loaded a part, and cannot be used.
 func (n *Node) ImportState(part []byte) error {
-	if len(part) > 1 && (part[0] == stateVersion || part[0] == stateWitnessed) {
-		r := wireReader{fields.Of(part[2:])}
-		switch part[1] {
-		case stateHead:
-			n.readHead(&r)
-		case stateTables:
-			for !r.Bad() && len(r.Rest()) > 0 {
-				n.readTable(&r)
-			}
-			if n.inherited {
-				n.tables.transferredTo = len(n.tables.list)
-			}
-		case stateLosses:
-			n.readLosses(&r)
-		default:
-			return ErrMessage
-		}
-		if r.Bad() || len(r.Rest()) > 0 {
-			return errState
-		}
-		return nil
-	}
-	m, err := Parse(part)
-	if err != nil {
-		return err
-	}
-	if m.Kind != MsgTerm || m.Term == nil {
+	if len(part) < 2 || (part[0] != stateVersion && part[0] != stateWitnessed) {
 		return ErrMessage
 	}
-	n.term = *m.Term
-	n.termID = m.Term.ID
-	n.mayVote = true
+	r := wireReader{fields.Of(part[2:])}
+	switch part[1] {
+	case stateHead:
+		n.readHead(&r)
+	case stateTables:
+		for !r.Bad() && len(r.Rest()) > 0 {
+			n.readTable(&r)
+		}
+		if n.inherited {
+			n.tables.transferredTo = len(n.tables.list)
+		}
+	case stateLosses:
+		n.readLosses(&r)
+	default:
+		return ErrMessage
+	}
+	if r.Bad() || len(r.Rest()) > 0 {
+		return errState
+	}
 	return nil
 }
 
@@ -288,7 +275,6 @@ func (n *Node) readHead(r *wireReader) {
 		flags := r.Byte()
 		p.redisUp = flags&flagRedisUp != 0
 		p.mayVote = flags&flagMayVote != 0
-		p.plain = flags&flagExtended == 0
 		p.directNS = p.anyNS
 		n.peers = append(n.peers, p)
 		n.expected = append(n.expected, m)

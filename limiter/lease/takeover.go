@@ -20,7 +20,7 @@ type takeover struct {
 	quorateNS      int64  // since when a majority follows the term; 0: it does not
 	completeTermID uint64 // the term in which all nodes have sent all that they know
 	// witnessedTermID is the same, if all of them have said that they use witnesses in it. A node keeps that promise
-	// for the whole term, also through an upgrade: see stateWitnessed.
+	// for the whole term, also through an upgrade.
 	witnessedTermID uint64
 
 	// The last result of opensNS, and of when it is.

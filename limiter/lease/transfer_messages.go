@@ -1,7 +1,6 @@
 package lease
 
 import (
-	"slices"
 	"time"
 
 	"sluice/limiter/core"
@@ -17,10 +16,8 @@ const maxMessageBytes = 1<<20 - 64
 const (
 	// messageBytes bounds a message with several keys.
 	messageBytes = 256 << 10
-	// keyBytes and keyItems bound what is sent of one key. Earlier versions read at most maxItems items, each with at most
-	// maxNames rows.
+	// keyBytes bounds what is sent of one key.
 	keyBytes = maxMessageBytes - 64
-	keyItems = maxItems - itemsEach
 
 	// roundKeys and roundBytes bound what is sent to a member before it confirms it: see roundDue. The cluster's queue
 	// for a member has room for twice these bytes.
@@ -29,12 +26,9 @@ const (
 )
 
 // sendRound sends a member the rows of the first keys that it has not confirmed. While Redis is the authority, they are
-// whole tables (see departure.go), which earlier versions get as copies, with an item for each row.
+// whole tables: see departure.go.
 func (t *transfer) sendRound(now Instant, to Member, u *unconfirmedKeys) {
-	m := Message{Kind: MsgCopy, TermID: t.view.termID}
-	if p := t.view.peer(to); t.view.ownersRule() || (p != nil && p.knowsFolds) {
-		m.Kind = MsgRows
-	}
+	m := Message{Kind: MsgRows, TermID: t.view.termID}
 	var gone []Item // keys of which there is nothing to send any more
 	size, total := 0, 0
 	flush := func() {
@@ -45,15 +39,15 @@ func (t *transfer) sendRound(now Instant, to Member, u *unconfirmedKeys) {
 	}
 	for u.sent = 0; u.sent < min(len(u.keys), roundKeys<<u.grown) && total < roundBytes; u.sent++ {
 		key := u.keys[u.sent]
-		items, bytes := t.itemsOf(now, m.Kind, key)
-		if len(items) == 0 {
+		it, bytes := t.itemOf(now, key)
+		if len(it.Rows) == 0 {
 			gone = append(gone, Item{Key: key})
 			continue
 		}
 		if len(m.Items) >= itemsEach || size+bytes > messageBytes {
 			flush()
 		}
-		m.Items = append(m.Items, items...)
+		m.Items = append(m.Items, it)
 		size += bytes
 		total += bytes
 	}
@@ -63,24 +57,24 @@ func (t *transfer) sendRound(now Instant, to Member, u *unconfirmedKeys) {
 	}
 }
 
-// itemsOf returns what a message of this kind says about a key, and the size of a message that has only that.
-func (t *transfer) itemsOf(now Instant, kind MessageKind, key Key) (items []Item, bytes int) {
+// itemOf returns what a MsgRows says about a key, and the size of a message that has only that.
+func (t *transfer) itemOf(now Instant, key Key) (it Item, bytes int) {
 	if key == lossesKey {
 		valid := Limit{Tokens: 1, Window: time.Second} // receivers read no item without a limit
-		return t.encode(MsgRows, key, valid, t.losses.rows(now))
+		return t.encode(key, valid, t.losses.rows(now))
 	}
 	k := t.tables.get(key)
 	if k == nil {
-		return nil, 0
+		return Item{}, 0
 	}
 	wanted := t.view.unpresented
 	if !t.view.ownersRule() {
 		wanted = nil // all
 	}
 	rows := k.rows(now, wanted)
-	items, bytes = t.encode(kind, key, k.limit(), rows)
-	if len(items) <= keyItems && bytes <= keyBytes {
-		return items, bytes
+	it, bytes = t.encode(key, k.limit(), rows)
+	if bytes <= keyBytes {
+		return it, bytes
 	}
 
 	// The receiver gets only some of the rows. In the strict mode, it must not take the others' tokens for free ones.
@@ -91,27 +85,19 @@ func (t *transfer) itemsOf(now Instant, kind MessageKind, key Key) (items []Item
 		rows = k.rows(now, wanted) // the row of core.Unsent is among the first, because they are sorted
 	}
 	for count := len(rows); ; count -= count / 8 {
-		items, bytes = t.encode(kind, key, k.limit(), rows[:count])
-		if len(items) <= keyItems && bytes <= keyBytes {
-			return items, bytes
+		it, bytes = t.encode(key, k.limit(), rows[:count])
+		if bytes <= keyBytes {
+			return it, bytes
 		}
 	}
 }
 
-// encode returns rows as the items of a message of this kind, and the size of that message.
-func (t *transfer) encode(kind MessageKind, key Key, limit Limit, rows []core.PortableRow) (items []Item, bytes int) {
-	if kind == MsgRows {
-		for part := range slices.Chunk(rows, maxNames) {
-			items = append(items, Item{Key: key, Limit: limit, Rows: part})
-		}
-	} else {
-		for _, r := range rows {
-			items = append(items, copyItem(key, limit, r.Take(t.view.termID)))
-		}
-	}
-	m := Message{Kind: kind, TermID: t.view.termID, Items: items}
+// encode returns rows as an item, and the size of a message that has only that.
+func (t *transfer) encode(key Key, limit Limit, rows []core.PortableRow) (it Item, bytes int) {
+	it = Item{Key: key, Limit: limit, Rows: rows}
+	m := Message{Kind: MsgRows, TermID: t.view.termID, Items: []Item{it}}
 	t.encoded = m.Append(t.encoded[:0])
-	return items, len(t.encoded)
+	return it, len(t.encoded)
 }
 
 // TooLarge describes a quota whose table does not fit into a message.

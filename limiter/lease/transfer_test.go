@@ -11,11 +11,9 @@ import (
 	"sluice/limiter/core"
 )
 
-// What the cluster carries, written down apart from the sender's own bounds. Its limiter adds four bytes to a message.
-const (
-	carriedBytes = 1<<20 - 4
-	releasedRows = 4096 // versions up to 0.5.0 read no more rows of a key
-)
+// carriedBytes is what the cluster carries, written down apart from the sender's own bounds. Its limiter adds four bytes
+// to a message.
+const carriedBytes = 1<<20 - 4
 
 var monthly = Limit{Tokens: 10_000_000, Window: 30 * 24 * time.Hour}
 
@@ -75,8 +73,8 @@ func (w *deploysNet) carry(e Envelope) Message {
 		w.t.Fatalf("a message of %d bytes with %d items", size, len(e.Items))
 	}
 	m, err := Parse(e.Append(nil))
-	if err != nil || slices.ContainsFunc(m.Items, func(it Item) bool { return len(it.Rows) > releasedRows }) {
-		w.t.Fatalf("a message with %d items cannot be read by every version: %v", len(e.Items), err)
+	if err != nil {
+		w.t.Fatalf("a message with %d items cannot be read: %v", len(e.Items), err)
 	}
 	return m
 }
@@ -202,8 +200,6 @@ func TestAnHeirGetsATableOfManyProcessesWhole(t *testing.T) {
 		m := w.carry(e)
 		to.Receive(w.now, from.o.Self, &m)
 	}
-	deliver(leaving, heir, Envelope{Message: leaving.pingTo(leaving.peers[0], MsgPing, 1, progress{})})
-	deliver(heir, leaving, heir.Outbox()[0])
 	for key, want := range w.used {
 		leaving.transfer.queue(key, []Member{heir.o.Self})
 		unconfirmed := leaving.transfer.unconfirmed[heir.o.Self]
@@ -217,8 +213,7 @@ func TestAnHeirGetsATableOfManyProcessesWhole(t *testing.T) {
 	}
 }
 
-// An heir of an earlier version gets them as copies, with an item for each row.
-func TestCopiesOfLargeTablesAreSplitOnlyBetweenKeys(t *testing.T) {
+func TestLargeTablesAreSplitOnlyBetweenKeys(t *testing.T) {
 	long.Test(t)
 	w := newDeploysNet(t, false, append(slices.Repeat([]int{60, 900}, 30), 3500, 5000), 32)
 	leaving, heir := w.nodes[0], w.nodes[1]
@@ -233,11 +228,10 @@ func TestCopiesOfLargeTablesAreSplitOnlyBetweenKeys(t *testing.T) {
 		}
 		leaving.transfer.sendRound(w.now, heir.o.Self, unconfirmed)
 		for _, e := range leaving.Outbox() {
-			copies := w.carry(e).Items
-			heir.copier.store(w.now, leaving.o.Self, copies)
-			for _, it := range copies {
-				k := heir.tables.get(it.Key)
-				if closed := k.Held >= monthly.Tokens; k.Log.Used() != w.used[it.Key] && !closed {
+			items := w.carry(e).Items
+			heir.transfer.merge(w.now, leaving.o.Self, items)
+			for _, it := range items {
+				if k := heir.tables.get(it.Key); k.Log.Used() != w.used[it.Key] {
 					t.Fatalf("the heir confirms table %v with %d of %d uses", it.Key, k.Log.Used(), w.used[it.Key])
 				}
 			}

@@ -25,9 +25,7 @@ type view struct {
 	mayVote bool
 	told    progress // in the last pings
 
-	roundTrip     time.Duration // see survey
-	standing      bool
-	allKnowStatus bool
+	roundTrip time.Duration // see survey
 
 	former formerLife // see saved.go
 
@@ -95,10 +93,7 @@ func (v *view) termAge(now Instant) time.Duration { return now.since(v.termNS) }
 
 func (v *view) sendTerm(to Member) {
 	t := v.term
-	if !v.readsRevisions(to) {
-		t.Revision = 0
-	}
-	v.send(to, Message{Kind: MsgTerm, Term: &t, KnowsRevisions: true})
+	v.send(to, Message{Kind: MsgTerm, Term: &t})
 }
 
 func (v *view) announceTerm() {
@@ -131,7 +126,7 @@ func (v *view) ping(now Instant, own progress) {
 			p.directNS = min(p.directNS, p.anyNS) // so a relay is found before the peer is out of touch
 		}
 		v.chooseRoute(now, p)
-		v.send(p.name, v.pingTo(p, MsgPing, now.MonoNS, own))
+		v.send(p.name, v.pingMessage(MsgPing, now.MonoNS, own))
 		p.pingedNS, p.used = now.MonoNS, false
 	}
 }
@@ -140,23 +135,12 @@ func (v *view) pingMessage(kind MessageKind, sentNS int64, own progress) Message
 	return Message{
 		Kind: kind, TermID: v.termID, SentNS: sentNS, Incarnation: v.incarnation, RedisUp: v.RedisUp(),
 		MayVote: v.mayVote, Presented: own.presented, Transferred: own.transferred,
-		Extended: true, KnowsTallies: true, KnowsStatus: true, Witnessed: v.ownersRule() && v.term.Witnessed,
+		Witnessed: v.ownersRule() && v.term.Witnessed,
+		Status: Status{
+			Leaving: v.departing, Complete: own.complete, Presenting: own.presenting, Redis: v.redisIdentity(),
+			Revision: v.revision(),
+		},
 	}
-}
-
-// pingTo is pingMessage with as much as the receiver can read.
-func (v *view) pingTo(p *peer, kind MessageKind, sentNS int64, own progress) Message {
-	m := v.pingMessage(kind, sentNS, own)
-	if p.knowsStatus {
-		m.Status = Status{
-			Leaving: v.departing, Complete: own.complete, Presenting: own.presenting, KnowsFolds: true,
-			KnowsInquiries: true, KnowsRevisions: true, Redis: v.redisIdentity(),
-		}
-	}
-	if p.knowsRevisions {
-		m.Status.Revision = v.revision()
-	}
-	return m
 }
 
 // receivePing processes a ping or a pong of p. via is the member that has relayed it, or 0.
@@ -164,28 +148,25 @@ func (v *view) receivePing(now Instant, p *peer, via Member, m *Message, own pro
 	p.incarnation, p.termID = m.Incarnation, m.TermID
 	p.redisUp, p.mayVote = m.RedisUp, m.MayVote
 	p.startedToo = p.startedToo || (!m.MayVote && !v.mayVote)
-	p.plain, p.knowsRollCalls = !m.Extended, m.KnowsTallies
-	p.heardNS = now.MonoNS
+	p.heardFrom, p.heardNS = true, now.MonoNS
 	v.heard[m.Incarnation] = now.MonoNS
 	raise(&p.witnessed, m.TermID, m.Witnessed)
 	raise(&p.presented, m.TermID, m.Presented)
 	raise(&p.transferred, m.TermID, m.Transferred)
 	raise(&p.completed, m.TermID, m.Status.Complete)
-	p.knowsStatus = m.KnowsStatus
 	p.presenting = m.Status.Presenting
-	p.knowsFolds, p.knowsInquiries = m.Status.KnowsFolds, m.Status.KnowsInquiries
-	p.knowsRevisions, p.revision = m.Status.KnowsRevisions, m.Status.Revision
+	p.revision = m.Status.Revision
 	p.leaving = p.leaving || m.Status.Leaving
 	v.noteRedisOf(p, m.Status.Redis)
 	if m.Kind == MsgPing {
-		v.postVia(via, Envelope{To: p.name, Message: v.pingTo(p, MsgPong, m.SentNS, own)})
+		v.postVia(via, Envelope{To: p.name, Message: v.pingMessage(MsgPong, m.SentNS, own)})
 	} else {
 		p.anyNS = max(p.anyNS, m.SentNS)
 		raise(&p.echoNS, m.SentNS, m.TermID == v.termID && m.MayVote)
 		raise(&p.directNS, m.SentNS, via == 0)
 		raise(&p.viaNS, m.SentNS, via != 0 && via == p.via)
 	}
-	lacksVoters := m.TermID == v.termID && p.knowsRevisions && p.revision < v.revision()
+	lacksVoters := m.TermID == v.termID && p.revision < v.revision()
 	if lacksVoters || (m.TermID < v.termID && v.knowsTerm()) {
 		v.sendTerm(p.name)
 	}

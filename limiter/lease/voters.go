@@ -14,8 +14,9 @@ import (
 // mode any half of the cluster goes on at once. There are at most two halves, so authorities grant at most
 // twice the limit. A node that starts knows no voters until a peer tells it: see "What is not covered" in doc.go.
 //
-// A node that drains announces that it leaves, and has no vote from then on. Earlier versions count on its vote until
-// it is silent. So it still votes, but only in touch with a majority of the others, which cannot go on elsewhere then.
+// A node that drains announces that it leaves, and has no vote from then on. Nodes that have not heard the announcement
+// count on its vote. So it still votes, but only in touch with a majority of the others, which cannot go on elsewhere
+// then.
 
 const (
 	countsAfter = 3 * time.Second  // a node that has started, or a member that has joined, counts after so long

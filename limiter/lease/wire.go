@@ -34,12 +34,10 @@ import (
 // Most numbers are written as differences, to take one byte: term IDs from that of the message, the reply in a
 // copy from its take, and each age from the one before.
 //
-// A reader drops a message of another version or of an unknown kind, and ignores unknown flags. Relays go only to
-// nodes whose pings have flagExtended. core.Take.Most is written as the age of a last entry with no uses, which
-// changes nothing for a reader that does not know it, and core.Take.Spent as another one before it. Tallies, roll
-// calls, and replies with held go only to nodes whose pings have flagTallies; a status and what is written off, only to
-// those whose pings have flagStatus; inquiries, only to those whose status has statusInquiries; a revision, only to and
-// through those whose status has statusKnowsRevisions.
+// A reader drops a message of another version or of an unknown kind, and ignores unknown flags. core.Take.Most is
+// written as the age of a last entry with no uses, and core.Take.Spent as another one before it.
+//
+// A node of 0.11.0 leaves out the status and revisions until it has heard a ping of the receiver, or of the relay.
 const wireVersion = 1
 
 const (
@@ -69,6 +67,14 @@ const (
 	statusHasRevision
 )
 
+// These flags are always sent, and never read. A node of 0.11.0 uses relays, witnesses, tallies, roll calls, inquiries
+// and revisions only with peers that send them.
+const (
+	pingCapabilities   = flagExtended | flagTallies | flagStatus
+	statusCapabilities = statusFolds | statusInquiries | statusKnowsRevisions
+	termCapabilities   = flagKnowsRevisions
+)
+
 // Bounds of what is read, since a peer may run other software.
 const (
 	maxItems  = 4096
@@ -85,12 +91,14 @@ var ErrMessage = errors.New("limiter: not a message of this version")
 func (m *Message) Append(b []byte) []byte {
 	flags := fields.Flag(m.RedisUp)*flagRedisUp | fields.Flag(m.MayVote)*flagMayVote |
 		fields.Flag(m.Transferred)*flagTransferred | fields.Flag(m.Presented)*flagPresented |
-		fields.Flag(m.Extended)*flagExtended | fields.Flag(m.Witnessed)*flagWitnessed |
-		fields.Flag(m.KnowsTallies)*flagTallies | fields.Flag(m.KnowsStatus)*flagStatus | fields.Flag(m.All)*flagAll
-	if m.Kind == MsgTerm {
-		flags = fields.Flag(m.Term.Witnessed)*flagWitnessed |
+		fields.Flag(m.Witnessed)*flagWitnessed | fields.Flag(m.All)*flagAll
+	switch m.Kind {
+	case MsgPing, MsgPong:
+		flags |= pingCapabilities
+	case MsgTerm:
+		flags = termCapabilities | fields.Flag(m.Term.Witnessed)*flagWitnessed |
 			fields.Flag(m.Term.CompleteWitnessed)*flagCompleteWitnessed |
-			fields.Flag(m.KnowsRevisions)*flagKnowsRevisions | fields.Flag(m.Term.Revision != 0)*flagHasRevision
+			fields.Flag(m.Term.Revision != 0)*flagHasRevision
 	}
 	b = append(b, wireVersion, byte(m.Kind), flags)
 	b = binary.AppendUvarint(b, m.TermID)
@@ -151,13 +159,8 @@ func (m *Message) Append(b []byte) []byte {
 }
 
 func appendStatus(b []byte, s Status) []byte {
-	if s == (Status{}) {
-		return b
-	}
-	b = append(b, fields.Flag(s.Leaving)*statusLeaving|fields.Flag(s.Complete)*statusComplete|
-		fields.Flag(s.Presenting)*statusPresenting|fields.Flag(s.KnowsFolds)*statusFolds|
-		fields.Flag(s.KnowsInquiries)*statusInquiries|fields.Flag(s.KnowsRevisions)*statusKnowsRevisions|
-		fields.Flag(s.Revision != 0)*statusHasRevision)
+	b = append(b, statusCapabilities|fields.Flag(s.Leaving)*statusLeaving|fields.Flag(s.Complete)*statusComplete|
+		fields.Flag(s.Presenting)*statusPresenting|fields.Flag(s.Revision != 0)*statusHasRevision)
 	return appendRevision(binary.LittleEndian.AppendUint64(b, s.Redis), s.Revision)
 }
 
@@ -282,20 +285,16 @@ func Parse(b []byte) (m Message, err error) {
 	m.TermID = r.uvarint(1 << 62)
 	switch {
 	case m.Kind == MsgPing || m.Kind == MsgPong:
-		m.Extended = flags&flagExtended != 0
 		m.Witnessed = flags&flagWitnessed != 0
-		m.KnowsTallies = flags&flagTallies != 0
 		m.SentNS = r.Varint()
 		m.Incarnation = core.Incarnation(r.Uint64())
-		m.KnowsStatus = flags&flagStatus != 0
-		if m.KnowsStatus && len(r.Rest()) > 0 {
+		if len(r.Rest()) > 0 {
 			m.Status = r.status()
 		}
 	case m.Kind == MsgTerm:
 		m.Term = r.term()
 		m.Term.Witnessed = flags&flagWitnessed != 0
 		m.Term.CompleteWitnessed = flags&flagCompleteWitnessed != 0
-		m.KnowsRevisions = flags&flagKnowsRevisions != 0
 		if flags&flagHasRevision != 0 {
 			m.Term.Revision = r.uvarint(1 << 62)
 		}
@@ -413,8 +412,7 @@ func (r *wireReader) status() Status {
 	flags := r.Byte()
 	s := Status{
 		Leaving: flags&statusLeaving != 0, Complete: flags&statusComplete != 0, Presenting: flags&statusPresenting != 0,
-		KnowsFolds: flags&statusFolds != 0, KnowsInquiries: flags&statusInquiries != 0,
-		KnowsRevisions: flags&statusKnowsRevisions != 0, Redis: r.Uint64(),
+		Redis: r.Uint64(),
 	}
 	if flags&statusHasRevision != 0 {
 		s.Revision = r.uvarint(1 << 62)

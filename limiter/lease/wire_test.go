@@ -25,26 +25,23 @@ func messages() []Message {
 	ofCredit, boundedOfCredit := take, bounded
 	ofCredit.Spent, boundedOfCredit.Spent = 600, 600
 	return []Message{
-		{Kind: MsgPing, KnowsStatus: true},
-		{Kind: MsgPong, KnowsStatus: true, Status: Status{Leaving: true, Complete: true, Presenting: true, Redis: 1 << 63}},
-		{Kind: MsgPong, KnowsStatus: true, Status: Status{KnowsFolds: true, KnowsInquiries: true}},
-		{Kind: MsgPing, KnowsStatus: true, Status: Status{KnowsRevisions: true}},
-		{Kind: MsgPing, KnowsStatus: true, Status: Status{KnowsRevisions: true, Revision: 3<<16 | 7}},
-		{Kind: MsgTerm, KnowsRevisions: true, Term: &Term{ID: 9, Voters: []uint32{1}}},
-		{Kind: MsgTerm, KnowsRevisions: true, Term: &Term{ID: 9, Revision: 3<<16 | 7, Voters: []uint32{1}}},
+		{Kind: MsgPing},
+		{Kind: MsgPong, Status: Status{Leaving: true, Complete: true, Presenting: true, Redis: 1 << 63}},
+		{Kind: MsgPing, Status: Status{Revision: 3<<16 | 7}},
+		{Kind: MsgTerm, Term: &Term{ID: 9, Voters: []uint32{1}}},
+		{Kind: MsgTerm, Term: &Term{ID: 9, Revision: 3<<16 | 7, Voters: []uint32{1}}},
 		{Kind: MsgInquiry, Items: []Item{{Key: k, Limit: limit}}},
 		{Kind: MsgKnown, Items: []Item{{Key: k, Limit: limit, Rows: []core.PortableRow{{Incarnation: 5, Seq: core.RestartGap}}}}},
 		{Kind: MsgGrant, Items: []Item{{Key: k, Reply: writtenOff}}},
 		{Kind: MsgTake, Items: []Item{{Key: k, Limit: limit, Take: ofCredit}, {Key: k, Limit: limit, Take: boundedOfCredit}}},
 		{Kind: MsgRecall, All: true, Items: []Item{{Key: k}}},
-		{Kind: MsgPing, KnowsTallies: true},
 		{Kind: MsgGrant, Items: []Item{{Key: k, Reply: withHeld}}},
 		{Kind: MsgTallies, Tallies: []TallyUpdate{
 			{Tag: tagMask, Unreported: 7},
 			{Tag: 1, FromAuthority: true, Reported: 800, Age: time.Second, Reset: time.Hour},
 		}},
 		{Kind: MsgPing, TermID: 5, SentNS: -3, Incarnation: 1 << 40, RedisUp: true},
-		{Kind: MsgPing, Extended: true, Witnessed: true},
+		{Kind: MsgPing, Witnessed: true},
 		{Kind: MsgRollCall, TermID: 5, RollCall: &RollCall{Roster: 1 << 63, SentNS: 9e15, HeardNS: 8e15, EchoNS: 7}},
 		{Kind: MsgRollReply, RollCall: &RollCall{Roster: 1, SentNS: 9e15}},
 		{Kind: MsgTerm, Term: &Term{ID: 9, By: ByOwners, Witnessed: true, CompleteWitnessed: true}},
@@ -70,7 +67,7 @@ func TestMessagesComeBackAsTheyWere(t *testing.T) {
 			t.Errorf("kind %d: %v %s", m.Kind, err, diff)
 		}
 		for i := range b {
-			withoutStatus := m.Status != Status{} && i == len(b)-len(appendStatus(nil, m.Status))
+			withoutStatus := (m.Kind == MsgPing || m.Kind == MsgPong) && i == len(b)-len(appendStatus(nil, m.Status))
 			if _, err := Parse(b[:i]); err == nil && !withoutStatus {
 				t.Errorf("kind %d: %d of %d bytes are a message", m.Kind, i, len(b))
 			}

@@ -1,7 +1,6 @@
 package redis
 
 import (
-	_ "embed"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -9,7 +8,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/google/go-cmp/cmp/cmpopts"
 	goredis "github.com/redis/go-redis/v9"
 
 	"sluice/internal/testkit/long"
@@ -18,9 +16,6 @@ import (
 	"sluice/limiter/redis/redistest"
 	"sluice/limiter/script"
 )
-
-//go:embed testdata/take-0.5.0.lua
-var releasedTake string
 
 // foldTest is a server in term 7 with a clock that the test sets. An incarnation without a beat is dead.
 type foldTest struct {
@@ -76,28 +71,19 @@ func (f *foldTest) table(key lease.Key) lease.StoredTable {
 	return t
 }
 
-// The versions stamp and store the row of core.Recorded differently, but must count the same. A credit expires before
-// any of its uses comes back.
-var ignoredOfCredits = cmp.Options{
-	cmpopts.IgnoreFields(core.Reply{}, "Wait", "Reset"),
-	cmpopts.IgnoreFields(lease.StoredTable{}, "Log"),
-	cmpopts.IgnoreSliceElements(func(r lease.StoredRow) bool { return r.Incarnation == core.Recorded }),
-}
-
-// The script of version 0.5.0 has a bucket for itself. It shares another one with take.lua, as in a cluster of both
-// versions. Processes come, end and die, and their takes come back at any later time. The buckets must not differ.
-func TestAFoldedBucketCountsLikeOneOfTheRelease(t *testing.T) {
+// A script that never folds has a bucket for itself, and take.lua has another. Processes come, end and die, and their
+// takes come back at any later time. The buckets must not differ. Some begin as stored buckets with many unfolded rows.
+func TestAFoldedBucketCountsLikeAnUnfoldedOne(t *testing.T) {
 	f := newFoldTest(t)
-	released, present := atClock(releasedTake), atClock(script.Take)
+	neverFolds := atClock(strings.Replace(script.Take, "foldAbove, mostListed = 16,", "foldAbove, mostListed = 1e9,", 1))
+	folds := atClock(script.Take)
 	for seed := range uint64(5) {
 		rnd := rand.New(rand.NewPCG(seed, 12))
-		plain, shared := lease.Key{seed, 1}, lease.Key{seed, 2}
+		unfolded, tested := lease.Key{seed, 1}, lease.Key{seed, 2}
 		limit := lease.Limit{Tokens: 800, Window: 20 * time.Minute}
 		isCredit := seed >= 3
-		var ignored cmp.Options
 		if isCredit {
 			limit = lease.Limit{Tokens: 4000, Window: 24 * time.Hour}
-			ignored = ignoredOfCredits
 		}
 		var sent []core.Take
 		var holders [3]core.Holder
@@ -135,24 +121,27 @@ func TestAFoldedBucketCountsLikeOneOfTheRelease(t *testing.T) {
 			}
 			sent = append(sent, next)
 
-			program := present
-			if seed > 0 && rnd.IntN(8) == 0 {
-				program = released
+			program := folds
+			if seed%2 == 1 && step < 200 {
+				program = neverFolds
 			}
-			want, got := f.serve(released, plain, limit, next), f.serve(program, shared, limit, next)
+			want, got := f.serve(neverFolds, unfolded, limit, next), f.serve(program, tested, limit, next)
 			same := func(t core.Take) bool { return t.From == next.From && t.Seq == next.Seq }
 			replyDropped := got.Old && slices.ContainsFunc(sent[:step], same) // a folded row has none to repeat
-			if diff := cmp.Diff(want, got, ignored); diff != "" && !replyDropped {
-				t.Fatalf("seed %d, step %d: %+v: released, folded: %s", seed, step, next, diff)
+			if diff := cmp.Diff(want, got); diff != "" && !replyDropped {
+				t.Fatalf("seed %d, step %d: %+v: unfolded, folded: %s", seed, step, next, diff)
 			}
 			h.Apply(got.Reply)
 			if step%10 > 0 {
 				continue
 			}
-			if diff := cmp.Diff(f.table(plain), f.table(shared), ignored); diff != "" {
-				t.Fatalf("seed %d, step %d: released, folded: %s", seed, step, diff)
+			if diff := cmp.Diff(f.table(unfolded), f.table(tested)); diff != "" {
+				t.Fatalf("seed %d, step %d: unfolded, folded: %s", seed, step, diff)
 			}
-			folded = max(folded, f.foldedRows(shared))
+			folded = max(folded, f.foldedRows(tested))
+		}
+		if n := f.foldedRows(unfolded); n > 1 { // the row of core.Recorded has no reply, either
+			t.Errorf("seed %d: the script that never folds has folded %d rows", seed, n)
 		}
 		if folded < core.FoldAbove {
 			t.Errorf("seed %d: at most %d rows were folded", seed, folded)

@@ -9,8 +9,7 @@
 -- KEYS  1 register  2 a key only for this script
 -- ARGV  1 a hash of the server's address, as the node has it  2 a random identity
 --       3 whether the node has the setting cluster  4 another random identity, for a register that was written with
---         the other layout. So it differs from the new registers of this one, which all get the same: 0.5.0 reads the
---         first, and later versions the last.
+--         the other layout. So it differs from the new registers of this one, which all get the same.
 -- Returns: the present term or 0, and the identity
 local address = 'at:' .. ARGV[1]
 local layout, other = 'cluster:' .. ARGV[3], 'cluster:' .. (ARGV[3] == '1' and '0' or '1')

@@ -14,8 +14,8 @@
 -- an incarnation's is {granted, used, returned, seq, seen, reclaimed, reply without totals, written off}.
 --
 -- A row without tokens and without a reply is folded (core/fold.go). A bucket that has such rows lists the names of the
--- others, and when the oldest folded one was seen, in ms. A take then reads only the listed rows and its own. Earlier
--- versions read all rows, and drop the list whenever they write, so it is never out of date.
+-- others, and when the oldest folded one was seen, in ms. A take then reads only the listed rows and its own. A stored
+-- bucket without the list is read whole.
 local unpack = table.unpack or unpack
 local function int(x) return string.format('%.0f', x) end
 
@@ -209,7 +209,7 @@ local function serve(bucket, term, me, arg)
   end
 
   local function shrinkStandIn() -- core.Table.shrinkStandIn
-    -- A row with a reply was presented by 0.7.0 or earlier, which does not store the stamp of its uses.
+    -- A row with a reply was stored by 0.7.0 or earlier, and lacks the stamp of its uses.
     if not rows[recorded] or rows[recorded][7] ~= '' then return end
     local was, s = standIn(), standIn()
     local second = math.floor(1000000 / unit)

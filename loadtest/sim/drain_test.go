@@ -162,28 +162,22 @@ func TestACostThatEndsBehindAPartitionCounts(t *testing.T) {
 	})
 }
 
-// Two heirs are a majority of those that stay. The third must not find another one with the three nodes that drain,
-// even if its version still counts their votes.
+// Two heirs are a majority of those that stay. The third must not find another one with the three nodes that drain.
 func TestAPartitionDuringTheDrainLeavesOneAuthority(t *testing.T) {
-	for _, unhurried := range []bool{false, true} {
-		eachDeploy(t, 3, 3, func(d *deploy) {
-			for _, n := range d.stay {
-				n.unhurried = unhurried
-			}
-			d.want("before the stop", d.ask(60, d.nodes), 60)
-			d.drain()
-			two, third := d.stay[:2], d.stay[2]
-			d.split(two, true)
-			for _, n := range two {
-				n.noRedis = true
-			}
-			d.wait(25 * time.Second)
-			if third.node.Ready(third.clock()) || !two[0].node.Ready(two[0].clock()) {
-				d.t.Errorf("seed %d: only the side with two heirs should have an authority", d.Seed)
-			}
-			d.ask(2500, d.stay) // the simulation checks the bound
-		})
-	}
+	eachDeploy(t, 3, 3, func(d *deploy) {
+		d.want("before the stop", d.ask(60, d.nodes), 60)
+		d.drain()
+		two, third := d.stay[:2], d.stay[2]
+		d.split(two, true)
+		for _, n := range two {
+			n.noRedis = true
+		}
+		d.wait(25 * time.Second)
+		if third.node.Ready(third.clock()) || !two[0].node.Ready(two[0].clock()) {
+			d.t.Errorf("seed %d: only the side with two heirs should have an authority", d.Seed)
+		}
+		d.ask(2500, d.stay) // the simulation checks the bound
+	})
 }
 
 // Nodes that were killed without a stop keep their votes. These are the two ways out that the status names.
@@ -224,7 +218,6 @@ func TestDrainsOutlastRandomFaults(t *testing.T) {
 	eachSeed(t, 3, drainsShare, func(t *testing.T, s uint64) {
 		o := schedule(s)
 		o.Available = s%2 == 1
-		o.Plain = nil // they would pass copies on like this version, but could not say that they are leaving
 		for i, f := range o.Faults {
 			if f.Kind == Leave || f.Kind == Die {
 				o.Faults[i].Kind = Drain

@@ -37,7 +37,7 @@ var (
 
 var tallies = []*excuse.Tally{
 	life.Excuses, excuses, deadLeases, costsInFlight, briefFault, strictOutage, remainingIsOff, distantReplies,
-	tenantExcuses, majorityGone, budgetExcuses, missedStop, noRelay,
+	tenantExcuses, majorityGone, budgetExcuses, missedStop,
 }
 
 // excused reports whether a deviation from the exact result is at most what an excuse allows, and counts its use.

@@ -47,24 +47,11 @@ func (n *node) checkVote() {
 		n.unjoinedTicks = 0
 	case n.unjoinedTicks <= ticksIn(votesWithin):
 		n.unjoinedTicks++
-	case noRelay.Begin().Check(func(granted excuse.Set) bool { return granted.Has(0) && n.w.lacksRelay() }),
-		missedStop.Begin().Check(func(granted excuse.Set) bool { return granted.Has(0) && n.peerLacksMajority() }):
+	case missedStop.Begin().Check(func(granted excuse.Set) bool { return granted.Has(0) && n.peerLacksMajority() }):
 		n.unjoinedTicks = 0
 	default:
 		n.w.fail("node %d has been served for %v, and is no voter", n.id, votesWithin)
 	}
-}
-
-// noRelay counts the waits of votesWithin that needed the excuse.
-var noRelay = excuse.NewTally("the invariant of votes, with old nodes", excuse.Rules("a broken link is not relayed",
-	"Nodes of versions before 0.3.0 get no messages through a third."))
-
-// lacksRelay reports whether a link of a node without relays is broken.
-func (s *Simulation) lacksRelay() bool {
-	return slices.ContainsFunc(s.nodes, func(n *node) bool {
-		broken := func(o *node) bool { return n.inTouchWith(o) && (!n.reaches(o) || !o.reaches(n)) }
-		return n.plain && n.alive && slices.ContainsFunc(s.nodes, broken)
-	})
 }
 
 // missedStop counts the waits of votesWithin that needed the excuse. The node that would add a voter may be the one that
@@ -95,7 +82,7 @@ func (n *node) peerLacksMajority() bool {
 // could return them after its end.
 func (n *node) checkGrants(k int) {
 	self, own, settled := n.node.SettledRow(key(k))
-	if !settled || len(n.w.Plain) > 0 { // earlier versions grant more than a take asks for
+	if !settled {
 		return
 	}
 	for _, o := range n.w.nodes {

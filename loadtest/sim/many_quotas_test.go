@@ -154,11 +154,10 @@ func TestOwnersGrantSingleKeysWhileNodesPresent(t *testing.T) {
 	t.Logf("longest wait %v", c.longest)
 }
 
-// However long the nodes present their leases, the default mode rejects nobody below the quota. The node that joins
-// answers no inquiries.
+// However long the nodes present their leases, the default mode rejects nobody below the quota. No inquiry arrives.
 func TestTheOwnShareAnswersWhenATermTakesTooLong(t *testing.T) {
 	long.Test(t)
-	c := newCrowded(t, Options{Limit: 100, Available: true, Work: time.Millisecond, Plain: []int{3}}, 7000, 3, 200)
+	c := newCrowded(t, Options{Limit: 100, Available: true, Work: time.Millisecond, LosesInquiries: true}, 7000, 3, 200)
 	c.join()
 	for range 250 {
 		c.signUp()

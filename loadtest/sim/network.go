@@ -55,7 +55,7 @@ func (n *node) flush() {
 					copies = 2
 				}
 			}
-			if !n.reaches(o) {
+			if !n.reaches(o) || (w.LosesInquiries && e.Kind == lease.MsgInquiry) {
 				copies = 0
 			}
 			n.noteMessage(e, copies == 0)
@@ -67,15 +67,6 @@ func (n *node) flush() {
 				}
 				from, name := n.name, o.name
 				m := &e.Message
-				if n.unrevised || o.unrevised {
-					m = w.unrevised(n, *m)
-				}
-				if n.plain || o.plain {
-					m = plain(*m)
-					if m == nil {
-						continue
-					}
-				}
 				w.after(delay, func() {
 					o.work(len(m.Items), func() {
 						if o.alive && !o.paused && o.name == name {
@@ -187,21 +178,13 @@ func (n *node) call(node *lease.Node, server *redis, calls []lease.Call) {
 	w.after(50*time.Millisecond+w.Distance, timeout)
 }
 
-// What the cluster carries, and what version 0.5.0 reads. The limiter adds four bytes to a message.
-const (
-	carriedBytes = 1<<20 - 4
-	releasedRows = 4096 // of an item
-)
+// carriedBytes is what the cluster carries. The limiter adds four bytes to a message.
+const carriedBytes = 1<<20 - 4
 
 // checkSize ends the run at a message that would not arrive.
 func (s *Simulation) checkSize(m *lease.Message) {
 	b := m.Append(nil)
-	read, err := lease.Parse(b)
-	if read.Relay != nil {
-		read = read.Relay.Message
-	}
-	tooManyRows := slices.ContainsFunc(read.Items, func(it lease.Item) bool { return len(it.Rows) > releasedRows })
-	if len(b) > carriedBytes || err != nil || tooManyRows {
+	if _, err := lease.Parse(b); err != nil || len(b) > carriedBytes {
 		s.Err = fmt.Errorf("a message of %d bytes with %d items does not arrive", len(b), len(m.Items))
 	}
 }

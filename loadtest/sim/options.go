@@ -40,11 +40,8 @@ type Options struct {
 	Day *Day
 	// Overdraw is how many tokens each admitted request turns out to cost beyond its own.
 	Overdraw int64
-	// Plain are nodes that know no relays, witnesses, tallies and bounded leases, like earlier versions, until they are
-	// upgraded.
-	Plain []int
-	// Unrevised are nodes that know no revisions of the voters, like 0.10.0, until they are upgraded.
-	Unrevised []int
+	// LosesInquiries makes the network lose every lease.MsgInquiry.
+	LosesInquiries bool
 	// Grace is the time from the start of the run in which requests and refusals are not counted.
 	Grace  time.Duration
 	Faults []Fault

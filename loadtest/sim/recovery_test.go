@@ -21,7 +21,6 @@ func checkRecovery(t *testing.T, n uint64) {
 	t.Helper()
 	o := schedule(n)
 	o.Available = n%4 < 2
-	o.Plain = nil
 	o.For = 120 * time.Second // beyond the end of the last fault
 	s := start(o)
 	s.run()

@@ -16,9 +16,8 @@ func TestRandomFaultsKeepTheBoundsWithRollCalls(t *testing.T) {
 		rnd := rand.New(rand.NewPCG(s, 78))
 		o.Nodes = 8 + rnd.IntN(3)
 		o.Available = rnd.IntN(2) == 0
-		// With more loss, or an earlier version, all ping all.
+		// With more loss, all ping all.
 		o.Loss /= 10
-		o.Plain = nil
 		o.Calm = rnd.IntN(2) == 0
 		if r := Run(o); r.Err != nil {
 			t.Errorf("%v\n%+v", r.Err, o)

@@ -176,7 +176,7 @@ func schedule(seed uint64) Options {
 		}
 	}
 	if rnd.IntN(4) == 0 {
-		o.Plain = rnd.Perm(o.Nodes + 1)[:1+rnd.IntN(2)] // one of them may join later
+		_, _ = rnd.Perm(o.Nodes+1), rnd.IntN(2) // without these draws, the seeds that tests name would give other schedules
 	}
 	if o.Limit < 400 && rnd.IntN(3) == 0 {
 		o.Limit, o.Rate = o.Limit+400, o.Rate*float64(o.Limit+400)/float64(o.Limit) // so that leases stand
@@ -203,14 +203,14 @@ func TestRandomFaultsKeepTheLimit(t *testing.T) {
 	})
 }
 
-// Both keepers of a key die. A take reaches the new owner just as its wait for them ends, before its next tick.
+// All three keepers of a key die. A take reaches the new owner just as its wait for them ends, before its next tick.
 func TestTheFirstGrantOfATermKnowsItsLosses(t *testing.T) {
 	long.Test(t)
+	const at = 17 * time.Second
 	for seed := range uint64(60) {
 		r := Run(Options{
-			Seed: seed, Nodes: 5, Keys: 10, Limit: 100, Window: time.Minute, Rate: 100, For: 40 * time.Second, Calm: true,
-			Drift: 400e-6, Plain: []int{0}, // so the term has no witnesses
-			Faults: []Fault{{Kind: Die, Node: 2, At: 17 * time.Second}, {Kind: Die, Node: 3, At: 17 * time.Second}},
+			Seed: seed, Nodes: 7, Keys: 35, Limit: 30, Window: time.Minute, Rate: 100, For: 40 * time.Second, Calm: true,
+			Drift: 400e-6, Faults: []Fault{{Kind: Die, Node: 2, At: at}, {Kind: Die, Node: 3, At: at}, {Kind: Die, Node: 4, At: at}},
 		})
 		if r.Err != nil {
 			t.Error(r.Err)

@@ -73,16 +73,13 @@ type node struct {
 	nonce   uint32
 	cut     bool // cut off from the other nodes
 	noRedis bool
-	side    int  // of a split; nodes reach only those on their own side
-	plain   bool // see Options.Plain
+	side    int // of a split; nodes reach only those on their own side
 	oneWay  map[int]bool
 	bornNS  int64
 	againNS int64 // when the next take must be repeated
 	busyNS  int64 // until when it works on the messages that it has got
 
 	announced bool // it has announced that it leaves, and may still drain
-	unrevised bool // see Options.Unrevised
-	unhurried bool // like 0.6.0, it counts on the vote of such a node until that is no member
 
 	state         nodeState // as last noted in the history
 	unjoinedTicks int       // see checkVote
@@ -180,8 +177,6 @@ func (s *Simulation) join() *node { return s.joinSide(0) }
 // joinSide adds a node to a side of the present split, if there is one.
 func (s *Simulation) joinSide(side int) *node {
 	n := &node{w: s, id: len(s.nodes), nonce: uint32(len(s.nodes) + 1), configured: s.configured}
-	n.plain = slices.Contains(s.Plain, n.id)
-	n.unrevised = slices.Contains(s.Unrevised, n.id)
 	n.moveTo(side)
 	s.nodes = append(s.nodes, n)
 	n.boot()
@@ -239,7 +234,7 @@ func (n *node) gossip() {
 	var left []uint32
 	n.left[n.id] = n.announced
 	for id, leaves := range n.left {
-		if leaves && !(n.unhurried && slices.Contains(members, n.w.nodes[id].name)) {
+		if leaves {
 			left = append(left, uint32(id+1))
 		}
 	}

@@ -42,7 +42,6 @@ func (n *node) upgradeAndDrain(drain time.Duration) {
 		n.save(true)
 		n.forget()
 		n.nonce++
-		n.plain, n.unrevised = false, false
 		n.name = lease.Member(uint64(n.id+1)<<32 | uint64(n.nonce))
 		if drain > 0 {
 			n.drainBeside(before, n.server, drain)
@@ -136,27 +135,4 @@ func (n *node) drainBeside(old *lease.Node, server *redis, d time.Duration) {
 		n.w.after(100*time.Millisecond, turn)
 	}
 	n.w.after(0, turn)
-}
-
-// plain returns what a node of Options.Plain understands of a message, or nil.
-func plain(m lease.Message) *lease.Message {
-	if m.Kind == lease.MsgRelay || m.Kind == lease.MsgTallies {
-		return nil
-	}
-	m.Extended, m.Witnessed = false, false
-	m.KnowsTallies, m.KnowsStatus = false, false
-	m.Status, m.All = lease.Status{}, false
-	m.KnowsRevisions = false
-	m.Items = slices.Clone(m.Items)
-	for i := range m.Items {
-		m.Items[i].Take.Most = 0
-	}
-	if m.Term != nil {
-		term := *m.Term
-		term.Revision = 0
-		term.Witnessed = false
-		term.CompleteWitnessed = false
-		m.Term = &term
-	}
-	return &m
 }

@@ -24,7 +24,7 @@ func TestRedisFailsAfterAnUpgrade(t *testing.T) {
 		before func(*crowded)
 		serves bool
 	}{
-		"the predecessor reports to Redis while it drains, like 0.5.0": {serves: true, before: func(c *crowded) {
+		"the predecessor hears late that its successor has taken over": {serves: true, before: func(c *crowded) {
 			old := c.nodes[0].node.Own(c.nodes[0].clock(), lease.Key{}).Incarnation
 			c.nodes[0].upgrade()
 			for range 20 {
