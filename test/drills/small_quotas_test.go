@@ -12,7 +12,6 @@ import (
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/redisd"
 	"sluice/loadtest/limits/rig"
-	"sluice/test/internal/releases"
 )
 
 // smallQuotaDrill is a fault that tenants with small quotas must hardly notice.
@@ -25,9 +24,6 @@ type smallQuotaDrill struct {
 	within    time.Duration           // from the fault; later requests count
 	fault     func(t *testing.T, c *rig.Cluster, network *rig.Network) error
 }
-
-// afterwards counts requests from five seconds after the fault has ended.
-const afterwards = -1
 
 func oneWayLink(_ *testing.T, _ *rig.Cluster, network *rig.Network) error {
 	return network.CutOneWay(0, 1)
@@ -65,9 +61,7 @@ func replaceBy(nodes int, binary func(*testing.T) string) func(*testing.T, *rig.
 
 func thisSluice(t *testing.T) string { return testkit.Sluice(t) }
 
-// lastSluice is 0.2.0. releasedSluice is the release before, whose nodes have no own share.
-func lastSluice(t *testing.T) string     { return testkit.Released(t, testkit.Releases[releases.V02]) }
-func releasedSluice(t *testing.T) string { return testkit.Released(t, testkit.Releases[releases.V01]) }
+func lastSluice(t *testing.T) string { return testkit.Released(t, testkit.LastRelease) }
 
 // restartWithClocksApart kills a node of a cluster whose clocks are apart, and starts it again.
 func restartWithClocksApart(_ *testing.T, c *rig.Cluster, _ *rig.Network) error {
@@ -83,9 +77,7 @@ func drillSluice(t *testing.T) string {
 	return binary
 }
 
-// smallQuotaDrills may reject under 1 % of the good requests in the strict mode, and none in the available mode. Nodes
-// of released versions refuse for seconds at each change of a cluster, in the strict mode and when they have no own
-// share. No other node can prevent that.
+// smallQuotaDrills may reject under 1 % of the good requests in the strict mode, and none in the available mode.
 var smallQuotaDrills = []smallQuotaDrill{
 	{"one-way link", "strict", 3, false, thisSluice, 5 * time.Second, oneWayLink},
 	{"two of five killed", "strict", 5, false, thisSluice, 10 * time.Second, killTwo},
@@ -93,8 +85,8 @@ var smallQuotaDrills = []smallQuotaDrill{
 	{"restarts", "strict", 3, false, thisSluice, 0, replaceBy(3, thisSluice)},
 	{clocksApart, "strict", 3, false, drillSluice, 10 * time.Second, restartWithClocksApart},
 	{clocksApart + ", Redis", "strict", 3, true, drillSluice, 10 * time.Second, restartWithClocksApart},
-	{"from the released version", "strict", 5, false, lastSluice, afterwards, replaceBy(5, thisSluice)},
-	{backwards, "strict", 5, false, thisSluice, afterwards, replaceBy(5, lastSluice)},
+	{"from the released version", "strict", 5, false, lastSluice, 0, replaceBy(5, thisSluice)},
+	{"to the released version", "strict", 5, false, thisSluice, 0, replaceBy(5, lastSluice)},
 	{"one-way link", "available", 3, false, thisSluice, 0, oneWayLink},
 	{"two of five killed", "available", 5, false, thisSluice, 0, killTwo},
 	{"all killed, Redis alive", "available", 3, true, thisSluice, 0, killAllAndStart},
@@ -103,14 +95,12 @@ var smallQuotaDrills = []smallQuotaDrill{
 	{clocksApart + ", Redis", "available", 3, true, drillSluice, 0, restartWithClocksApart},
 	{"from the released version", "available", 3, false, lastSluice, 0, replaceBy(3, thisSluice)},
 	{"from the released version, Redis", "available", 3, true, lastSluice, 0, replaceBy(3, thisSluice)},
-	{backwards, "available", 3, false, thisSluice, afterwards, replaceBy(3, lastSluice)},
-	{"from a version without own shares", "available", 3, false, releasedSluice, afterwards, replaceBy(3, thisSluice)},
+	{"to the released version", "available", 3, false, thisSluice, 0, replaceBy(3, lastSluice)},
 }
 
 const (
 	clocksApart = "clocks apart"
 	clockStep   = 37*time.Minute + 13*time.Second // from each node to the next; two steps are longer than any window
-	backwards   = "to the released version"
 )
 
 // TestDrillsWithSmallQuotas has tenants use 60 to 95 % of 60 requests a minute and of 200 an hour, beside some that
@@ -131,16 +121,10 @@ func TestDrillsWithSmallQuotas(t *testing.T) {
 			if err := d.fault(t, c, network); err != nil {
 				t.Fatal(err)
 			}
-			if d.within == afterwards {
-				d.within = (time.Since(broken) + 5*time.Second).Round(time.Second)
-			}
 			time.Sleep(10 * time.Second)
-			// Released nodes count by themselves, and forget what nodes have used that they replace.
-			exact := d.name != backwards
-			if began := time.Now(); exact {
-				load.compareNumbers(t)
-				t.Logf("reading all numbers took %v", time.Since(began).Round(time.Millisecond))
-			}
+			began := time.Now()
+			load.compareNumbers(t)
+			t.Logf("reading all numbers took %v", time.Since(began).Round(time.Millisecond))
 			load.all.Wait()
 			sent, refused := load.refusedSince(t, broken.Add(d.within))
 			peak := load.peak()
@@ -150,9 +134,7 @@ func TestDrillsWithSmallQuotas(t *testing.T) {
 			if t.Log(result); sent == 0 || 100*refused >= sent || !strict && refused > 0 || strict && peak > 1 || peak > 1.2 {
 				t.Error("the goal is missed")
 			}
-			if exact {
-				load.compareHeaders(t)
-			}
+			load.compareHeaders(t)
 			if strings.HasPrefix(d.name, clocksApart) {
 				reset, _ := strconv.ParseInt(load.send(load.tenants[0], 2).Get("X-RateLimit-Reset"), 10, 64)
 				if ahead := time.Until(time.Unix(reset, 0)); ahead < 2*clockStep {

@@ -330,6 +330,11 @@ func (c *processes) apply(change Change) error {
 	case Upgrade:
 		return inTurn(chosen, c.upgrade)
 	case RestartAll, ReplaceAll:
+		if change.ToThisVersion {
+			for _, g := range c.running {
+				g.binary = c.binary
+			}
+		}
 		return c.restart(stop, change.Kind == ReplaceAll, c.running...)
 	case SaveJournal:
 		return c.copyWhileStopped(chosen[0], "data/leases", "old-leases")

@@ -130,6 +130,8 @@ type Change struct {
 	Nodes []int
 	// ByRestart says that a change of Redis reaches the nodes by restarts in turn, and not by upgrades.
 	ByRestart bool
+	// ToThisVersion says that real processes of a release come back from RestartAll as this version.
+	ToThisVersion bool
 	// Hurried says that the next change follows at once, before the cluster has come to rest.
 	Hurried  bool
 	Tenant   int

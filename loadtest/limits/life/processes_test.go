@@ -34,8 +34,8 @@ func TestTheManualHasEachExcuse(t *testing.T) {
 
 // The shares of a long run in which each test begins lives. The rest is for the lives that are then in progress.
 const (
-	generatedShare   = 0.4
-	twoVersionsShare = 0.2 // for each of two tests
+	generatedShare = 0.4
+	releasesShare  = 0.13 // for each of three tests
 )
 
 func TestLivesOfProcesses(t *testing.T) {
@@ -61,21 +61,15 @@ func TestLivesOfProcesses(t *testing.T) {
 func TestALifeOfTwoVersions(t *testing.T) {
 	long.Only(t, "lives")
 	var all []mixedLife
-	for _, commit := range []string{"30eff10", "35aad04", "b64c779", "60e6cc9", "7d16e93", "b5027b5", "f2c7db6", "5f35315"} {
-		for _, l := range []Life{{Redis: true}, {}, {Redis: true, Strict: true}, {Strict: true}} {
-			l.Nodes = 4
-			l.Tenants = []Tenant{{Name: "hourly", Tier: "premium"}, {Name: "monthly", Tier: "pro"}}
-			if slices.Index(testkit.Releases, commit) >= slices.Index(testkit.Releases, testkit.Release08) {
-				l.Tenants = append(l.Tenants, Tenant{Name: "small", Tier: "small"})
-			}
-			l.OnlyCheap = commit == "30eff10" // that release rejects the last costly request
-			l.Changes = []Change{
-				{Kind: Upgrade, Nodes: []int{0, 1}}, {Kind: ReplaceNodes, Nodes: []int{0, 2}},
-				{Kind: Upgrade, Nodes: []int{2, 3}}, {Kind: Upgrade, Nodes: []int{3, 0}},
-				{Kind: RemoveNodes, Nodes: []int{1}}, {Kind: Upgrade, Nodes: []int{1}},
-			}
-			all = append(all, mixedLife{commit, fmt.Sprintf("redis %v, strict %v", l.Redis, l.Strict), l})
+	for _, l := range []Life{{Redis: true}, {}, {Redis: true, Strict: true}, {Strict: true}} {
+		l.Nodes = 4
+		l.Tenants = []Tenant{{Name: "hourly", Tier: "premium"}, {Name: "monthly", Tier: "pro"}, {Name: "small", Tier: "small"}}
+		l.Changes = []Change{
+			{Kind: Upgrade, Nodes: []int{0, 1}}, {Kind: ReplaceNodes, Nodes: []int{0, 2}},
+			{Kind: Upgrade, Nodes: []int{2, 3}}, {Kind: Upgrade, Nodes: []int{3, 0}},
+			{Kind: RemoveNodes, Nodes: []int{1}}, {Kind: Upgrade, Nodes: []int{1}},
 		}
+		all = append(all, mixedLife{testkit.LastRelease, fmt.Sprintf("redis %v, strict %v", l.Redis, l.Strict), l})
 	}
 	playSample(t, all)
 }
@@ -86,9 +80,25 @@ func TestAMonthOfTwoVersions(t *testing.T) {
 	long.Only(t, "lives")
 	seed := runSeed()
 	var all []mixedLife
-	for _, commit := range []string{"35aad04", "b64c779", "60e6cc9", "7d16e93", "b5027b5", "f2c7db6", "5f35315"} {
-		for s := seed; s < seed+4; s++ {
-			all = append(all, mixedLife{commit, fmt.Sprint(s), Month(s, 24)})
+	for s := seed; s < seed+4; s++ {
+		all = append(all, mixedLife{testkit.LastRelease, fmt.Sprint(s), Month(s, 24)})
+	}
+	playSample(t, all)
+}
+
+// All nodes of a release stop, and this version starts from their folders, their database and their Redis. It then
+// gets an empty Redis, which it must fill from what it has read.
+func TestARestartFromTheDataOfARelease(t *testing.T) {
+	long.Only(t, "lives")
+	const first = "30eff10" // 0.4.0
+	var all []mixedLife
+	for _, commit := range testkit.Releases[slices.Index(testkit.Releases, first):] {
+		for _, strict := range []bool{false, true} {
+			l := Life{Nodes: MinNodes, Redis: true, Strict: strict}
+			l.Tenants = []Tenant{{Name: "hourly", Tier: "premium"}, {Name: "monthly", Tier: "pro"}}
+			l.OnlyCheap = commit == first // that release rejects the last costly request
+			l.Changes = []Change{{Kind: RestartAll, ToThisVersion: true}, {Kind: MoveRedis}}
+			all = append(all, mixedLife{commit, fmt.Sprint("strict ", strict), l})
 		}
 	}
 	playSample(t, all)
@@ -104,7 +114,7 @@ type mixedLife struct {
 // time. A run that repeats a failure has no length, and plays those that -run selects.
 func playSample(t *testing.T, all []mixedLife) {
 	order := rand.New(rand.NewPCG(runSeed(), 0)).Perm(len(all))
-	end := time.Now().Add(time.Duration(twoVersionsShare * float64(long.Length())))
+	end := time.Now().Add(time.Duration(releasesShare * float64(long.Length())))
 	var taken atomic.Int64
 	threeAtATime(func() {
 		for long.Length() == 0 || time.Now().Before(end) {
