@@ -176,7 +176,8 @@ func schedule(seed uint64) Options {
 		}
 	}
 	if rnd.IntN(4) == 0 {
-		_, _ = rnd.Perm(o.Nodes+1), rnd.IntN(2) // without these draws, the seeds that tests name would give other schedules
+		// Without these draws, the seeds that tests name would give other schedules.
+		_, _ = rnd.Perm(o.Nodes+1), rnd.IntN(2)
 	}
 	if o.Limit < 400 && rnd.IntN(3) == 0 {
 		o.Limit, o.Rate = o.Limit+400, o.Rate*float64(o.Limit+400)/float64(o.Limit) // so that leases stand
@@ -210,7 +211,8 @@ func TestTheFirstGrantOfATermKnowsItsLosses(t *testing.T) {
 	for seed := range uint64(60) {
 		r := Run(Options{
 			Seed: seed, Nodes: 7, Keys: 35, Limit: 30, Window: time.Minute, Rate: 100, For: 40 * time.Second, Calm: true,
-			Drift: 400e-6, Faults: []Fault{{Kind: Die, Node: 2, At: at}, {Kind: Die, Node: 3, At: at}, {Kind: Die, Node: 4, At: at}},
+			Drift:  400e-6,
+			Faults: []Fault{{Kind: Die, Node: 2, At: at}, {Kind: Die, Node: 3, At: at}, {Kind: Die, Node: 4, At: at}},
 		})
 		if r.Err != nil {
 			t.Error(r.Err)

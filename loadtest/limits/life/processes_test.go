@@ -63,7 +63,9 @@ func TestALifeOfTwoVersions(t *testing.T) {
 	var all []mixedLife
 	for _, l := range []Life{{Redis: true}, {}, {Redis: true, Strict: true}, {Strict: true}} {
 		l.Nodes = 4
-		l.Tenants = []Tenant{{Name: "hourly", Tier: "premium"}, {Name: "monthly", Tier: "pro"}, {Name: "small", Tier: "small"}}
+		l.Tenants = []Tenant{
+			{Name: "hourly", Tier: "premium"}, {Name: "monthly", Tier: "pro"}, {Name: "small", Tier: "small"},
+		}
 		l.Changes = []Change{
 			{Kind: Upgrade, Nodes: []int{0, 1}}, {Kind: ReplaceNodes, Nodes: []int{0, 2}},
 			{Kind: Upgrade, Nodes: []int{2, 3}}, {Kind: Upgrade, Nodes: []int{3, 0}},
