@@ -8,7 +8,8 @@ import (
 	"net/netip"
 	"regexp"
 	"strings"
-	"unicode/utf8"
+
+	"sluice/internal/textfile"
 )
 
 // expansion replaces the variables in one value:
@@ -196,15 +197,17 @@ func (e *expansion) variable(name string, hasDefault bool) (value string, missin
 // content returns the text of a file, or why there is none.
 func (e *expansion) content(path, noun string) (value string, missing, err *valueError) {
 	value, fault := e.file(path)
+	encoding, undecodable := errors.AsType[*textfile.EncodingError](fault)
 	switch {
+	case undecodable: // the reason is left out, because it may show a byte of a secret
+		return "", nil, &valueError{fmt.Sprintf("%s is not UTF-8 text in line %d", noun, encoding.Line),
+			"save it as UTF-8 text, and write random bytes in base64"}
 	case errors.Is(fault, fs.ErrNotExist):
 		return "", &valueError{noun + " does not exist", "create it, or correct its name"}, nil
 	case fault != nil:
 		e.absent = errors.Is(fault, fs.ErrPermission)
 		return "", nil, &valueError{noun + " cannot be read: " + pathless(fault).Error(),
 			"name a file that the gateway's user may read"}
-	case !utf8.ValidString(value):
-		return "", nil, &valueError{noun + " is not UTF-8 text", "write the value as text, and random bytes in base64"}
 	}
 	e.fromFile = true
 	if !e.lines {

@@ -104,13 +104,13 @@ func (i *includer) read(item *yaml.Node, file string) {
 	if i.bytes > maxAllBytes || i.nodes > maxNodes || i.lines > maxLines || len(i.seen) > maxFiles {
 		return // it was reported
 	}
-	text, err := i.sources.read(file)
+	data, err := i.sources.read(file)
 	real := realPath(file)
 	if i.seen[real] {
 		return
 	}
 	i.seen[real] = true
-	i.bytes += len(text)
+	i.bytes += len(data)
 	switch {
 	case os.IsNotExist(err):
 		i.fail(item, "there is no file "+file, "create it; a relative name counts from the folder of this file")
@@ -120,8 +120,7 @@ func (i *includer) read(item *yaml.Node, file string) {
 		i.fail(item, fmt.Sprintf("there are more than %d files, or more than %v in them", maxFiles, Size(maxAllBytes)),
 			"include fewer")
 	default:
-		i.sources.addSettings(file, text)
-		root := parseSyntax(i.report, file, text, maxNodes)
+		root := parseSettings(i.report, i.sources, file, data, maxNodes)
 		if root == nil {
 			i.whole = false
 			return

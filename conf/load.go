@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"sluice/internal/step"
-	"sluice/internal/textfile"
 )
 
 // maxBytes limits a configuration file. The largest one known is a hundredth of it, so a larger file is the
@@ -118,9 +117,7 @@ func parse(sources *Sources, data []byte, env func(string) (string, bool), find 
 			"name a configuration file")
 		return nil, r.problems
 	}
-	data = textfile.Decode(data)
-	sources.addSettings(file, data)
-	if root := parseSyntax(r, file, data, maxNodes); root != nil {
+	if root := parseSettings(r, sources, file, data, maxNodes); root != nil {
 		dec := newDecoder(r, sources, env)
 		d = &Document{file: file, provenance: dec.provenance}
 		dec.findFile = find

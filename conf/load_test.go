@@ -190,7 +190,8 @@ func TestUnreadableTexts(t *testing.T) {
 	for _, c := range []struct{ name, text, position, message string }{
 		{"NUL", "node:\n  name: a\x00b\n", "f:2:10", "NUL"},
 		{"not UTF-8", "node: {name: \xff}\n", "f:1:14", "not UTF-8"},
-		{"half of UTF-16", "\xff\xfen\x00o\x00d\x00e", "f:1:1", "UTF-16"},
+		{"half of UTF-16", "\xff\xfen\x00o\x00d\x00e", "f:1:4", "UTF-16 text is damaged or cut off"},
+		{"UTF-16 without a mark", "n\x00o\x00d\x00e\x00", "f:1:2", "NUL"},
 		{"control character", "node: {name: \x1b[31m}\n", "f:1:14", "U+001B"},
 		{"deep", "node: " + deep, "f:1:70", "nested more than 64"},
 		{"deeper than the parser", strings.Repeat("[", 20000), "f:1:1", "max depth"},

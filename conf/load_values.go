@@ -8,17 +8,14 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"sluice/internal/resources"
-	"sluice/internal/textfile"
 )
 
 // ParseTree reads data with the syntax of a configuration: one YAML or JSON document whose top is a mapping,
 // possibly an empty one. It may be larger than a configuration where there is memory for that.
 func ParseTree(file string, data []byte) (*yaml.Node, Problems) {
 	r := newReport(file)
-	data = textfile.Decode(data)
-	root := parseSyntax(r, file, data, max(maxNodes, int(resources.Share(1024, int64(len(data))))))
 	sources := newSources(file)
-	sources.addSettings(file, data)
+	root := parseSettings(r, sources, file, data, max(maxNodes, int(resources.Share(1024, int64(len(data))))))
 	nameInvisible(r.problems, sources)
 	return root, r.finish()
 }

@@ -36,7 +36,7 @@ func (p Problems) Render(w io.Writer, source func(file string) []byte, color boo
 	var b strings.Builder
 	for i, problem := range p {
 		if i == 0 || problem.Position.File != p[i-1].Position.File {
-			text := textfile.Decode(source(problem.Position.File))
+			text, _ := textfile.Decode(source(problem.Position.File)) // the error is among the problems
 			masks, lines = nil, nil
 			if hasExcerpts(text) {
 				masks, lines = secretSpans(text), strings.Split(string(text), "\n")

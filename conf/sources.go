@@ -71,18 +71,18 @@ func (s *Sources) DigestNow() [sha256.Size]byte {
 	return now.Digest()
 }
 
-// read returns the text of a file, and remembers that the configuration depends on it. Only the main file may be a
+// read returns the bytes of a file, and remembers that the configuration depends on it. Only the main file may be a
 // pipe, because the others are read again and again.
 func (s *Sources) read(file string) ([]byte, error) {
 	s.sums[file] = [sha256.Size]byte{}
 	if info, err := os.Stat(file); err == nil && file != s.main && !info.Mode().IsRegular() && !info.IsDir() {
 		return nil, errors.New("it is a pipe or a device")
 	}
-	text, err := textfile.ReadUpTo(file, maxBytes)
+	data, err := textfile.ReadBytes(file, maxBytes)
 	if err == nil {
-		s.sums[file] = sha256.Sum256(text)
+		s.sums[file] = sha256.Sum256(data)
 	}
-	return text, err
+	return data, err
 }
 
 // addSettings remembers the text of a file with settings.
@@ -104,7 +104,11 @@ func (s *Sources) value(name string) (string, error) {
 	if _, err := os.Stat(name); err != nil && !filepath.IsAbs(name) {
 		name = filepath.Join(filepath.Dir(s.main), name)
 	}
-	text, err := s.read(name)
+	data, err := s.read(name)
+	if err != nil {
+		return "", err
+	}
+	text, err := textfile.Decode(data)
 	return string(text), err
 }
 

@@ -3,6 +3,7 @@ package conf
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"regexp"
@@ -10,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf16"
-	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
@@ -28,10 +28,21 @@ const (
 	maxLines = 1 << 21
 )
 
+// parseSettings is [parseSyntax] for the bytes of a file. It adds their text to sources.
+func parseSettings(r *report, sources *Sources, file string, data []byte, maxNodes int) *yaml.Node {
+	text, err := textfile.Decode(data)
+	sources.addSettings(file, text)
+	if wrong, ok := errors.AsType[*textfile.EncodingError](err); ok {
+		r.at(Position{file, wrong.Line, wrong.Column}, "", wrong.Why, "save the file as UTF-8 text")
+		return nil
+	}
+	return parseSyntax(r, file, text, maxNodes)
+}
+
 // parseSyntax reads data as exactly one YAML document whose top is a mapping. When it cannot, it reports the
 // error and returns nil. An empty document is an empty mapping, so that all defaults apply.
 func parseSyntax(r *report, file string, data []byte, maxNodes int) *yaml.Node {
-	if !checkText(r, file, data) {
+	if !checkControls(r, file, data) {
 		return nil
 	}
 	r.lines += bytes.Count(data, []byte("\n"))
@@ -82,33 +93,20 @@ func withoutComments(data []byte) []byte {
 	return data
 }
 
-// checkText refuses data that is not UTF-8 text.
-func checkText(r *report, file string, data []byte) bool {
+// checkControls rejects control characters, for which the YAML parser names no position.
+func checkControls(r *report, file string, data []byte) bool {
 	line, column := 1, 1
-	for rest := data; len(rest) > 0; {
-		c, n := utf8.DecodeRune(rest)
-		message := ""
+	for _, c := range string(data) {
 		switch {
-		case bytes.HasPrefix(data, []byte("\xff\xfe")), bytes.HasPrefix(data, []byte("\xfe\xff")):
-			message = "the file is UTF-16 text whose end is cut off"
-		case c == utf8.RuneError && n == 1:
-			message = fmt.Sprintf("the file is not UTF-8 text: the byte 0x%02X here is none, but %q in Latin-1",
-				rest[0], rune(rest[0]))
-		case c == 0:
-			message = "the file holds a NUL byte; it may be UTF-16 text"
-		case c < ' ' && c != '\t' && c != '\n' && c != '\r', c == 0x7f:
-			message = fmt.Sprintf("the file holds the control character U+%04X", c)
-		}
-		if message != "" {
-			r.at(Position{file, line, column}, "", message, "save it as plain UTF-8 text, or name another file")
-			return false
-		}
-		if c == '\n' {
+		case c == '\n':
 			line, column = line+1, 1
-		} else {
+		case c < ' ' && c != '\t' && c != '\r', c == 0x7f:
+			r.at(Position{file, line, column}, "", fmt.Sprintf("the file holds the control character U+%04X", c),
+				"save it as plain UTF-8 text, or name another file")
+			return false
+		default:
 			column++
 		}
-		rest = rest[n:]
 	}
 	return true
 }

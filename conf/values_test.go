@@ -42,7 +42,8 @@ func TestSecretsFromFiles(t *testing.T) {
 	const token = "0123456789${abcdef}"
 	content := map[string]string{
 		"plain": token, "echo": token + "\n", "notepad": "\ufeff" + token + " \r\n", "empty": "\n", "binary": "\xff\x00\x81",
-		"two": token + "\n" + token, "powershell": "\xff\xfe" + strings.Join(strings.Split(token+"\r\n", ""), "\x00") + "\x00",
+		"unmarked": strings.Join(strings.Split(token, ""), "\x00") + "\x00",
+		"two":      token + "\n" + token, "powershell": "\xff\xfe" + strings.Join(strings.Split(token+"\r\n", ""), "\x00") + "\x00",
 	}
 	for _, c := range []struct{ value, tokenFile, problem string }{
 		{value: "${file:plain}"},
@@ -59,6 +60,7 @@ func TestSecretsFromFiles(t *testing.T) {
 		{value: "${file:.}", problem: "is a directory"},
 		{value: "${file:empty}", problem: "the secret is empty"},
 		{value: "${file:binary}", problem: "base64"},
+		{value: "${file:unmarked:-" + strings.Repeat("a", 20) + "}", problem: "not UTF-8 text in line 1"},
 		{value: "${file:two}", problem: "line break"},
 	} {
 		content["sluice.yaml"] = "admin: {token: '" + c.value + "'}\n"

@@ -6,7 +6,6 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/pemtext"
-	"sluice/internal/textfile"
 )
 
 // useTrustedCA makes every connection of the process that has no CAs of its own trust those of trusted_ca,
@@ -33,12 +32,12 @@ func trustedRoots(files []string) (*x509.CertPool, error) {
 		roots = x509.NewCertPool() // a container may have none
 	}
 	for _, file := range files {
-		data, err := textfile.Read(file)
+		data, err := pemtext.ReadFile(file)
 		if err != nil {
 			return nil, err
 		}
 		if !roots.AppendCertsFromPEM(pemtext.Clean(data)) {
-			return nil, fmt.Errorf("%s holds no PEM certificate", file)
+			return nil, pemtext.NoCertificate(file, data)
 		}
 	}
 	return roots, nil

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -138,11 +137,6 @@ func readNetworks(stdin io.Reader, words []string, action string) ([]netip.Prefi
 		}
 		networks, wrong := netset.ParseList(string(text), action)
 		if wrong != nil {
-			// Comments may have any encoding, so it matters only where the list cannot be read.
-			encoding, ok := errors.AsType[*textfile.EncodingError](textfile.Check(text))
-			if ok && (encoding.Line == wrong.Line || strings.Contains(wrong.Text, "\x00")) {
-				return nil, fmt.Errorf("%s: %w", path, encoding)
-			}
 			return nil, fmt.Errorf("%s:%d: %w", path, wrong.Line, wrong)
 		}
 		all = append(all, networks...)

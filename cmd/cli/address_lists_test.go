@@ -30,3 +30,14 @@ func TestNetworksAreReadFromWordsAndFiles(t *testing.T) {
 		t.Error("an empty list was accepted")
 	}
 }
+
+func TestAListInAnotherEncodingIsRejected(t *testing.T) {
+	for list, want := range map[string]string{
+		"192.0.2.1\n# B\xfcro\n": "read standard input: line 2: the byte 0xFC is not UTF-8; save the file as UTF-8 text",
+		":\x00:\x001\x00":        "read standard input: line 1: a NUL byte is not text; save the file as UTF-8 text",
+	} {
+		if got, err := readNetworks(strings.NewReader(list), []string{"@-"}, "deny"); fmt.Sprint(err) != want {
+			t.Errorf("%q: %v %v, want %s", list, got, err, want)
+		}
+	}
+}

@@ -112,7 +112,7 @@ func TestAPolicyFileIsReadAsItWasTyped(t *testing.T) {
 		"tenants: {a: {limit: {requests: 0500}}}":   "begins with a zero",
 		"tenants: {a: {limit: {requests: 1.5}}}":    "not a fraction",
 		"tenants: {a: {}}\n---\ntenants: {b: {}}\n": "f.yaml:2:1: a second document",
-		"tenants: {a: {name: M\xfcller}}":           `not UTF-8 text: the byte 0xFC here is none, but 'ü' in Latin-1`,
+		"tenants: {a: {name: M\xfcller}}":           "f.yaml:1:22: the byte 0xFC is not UTF-8",
 		"\xff\xfet":                                 "UTF-16",
 	} {
 		if _, err := parsePolicies("f.yaml", []byte(text)); err == nil || !strings.Contains(err.Error(), want) {

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"sluice/conf"
-	"sluice/internal/textfile"
+	"sluice/internal/pemtext"
 )
 
 // adminURL returns the address at which a configuration's admin listener is called. On its own machine it takes calls
@@ -63,13 +63,13 @@ func clientTrusting(file string) (*http.Client, error) {
 	if file == "" {
 		return http.DefaultClient, nil
 	}
-	text, err := textfile.Read(file)
+	data, err := pemtext.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("read the CA of the admin listener: %w", err)
 	}
 	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("%s has no certificate in PEM", file)
+	if !roots.AppendCertsFromPEM(pemtext.Clean(data)) {
+		return nil, pemtext.NoCertificate(file, data)
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig = &tls.Config{RootCAs: roots}

@@ -68,8 +68,12 @@ func exists(path string) bool {
 // readText returns the text of the file that an argument names, of at most so many bytes. The name - stands
 // for standard input.
 func readText(stdin io.Reader, path string, most int64) ([]byte, error) {
-	if path == "-" {
-		return textfile.ReadFrom(stdin, most)
+	if path != "-" {
+		return textfile.ReadUpTo(path, most)
 	}
-	return textfile.ReadUpTo(path, most)
+	text, err := textfile.ReadFrom(stdin, most)
+	if err != nil {
+		return nil, fmt.Errorf("read standard input: %w", err)
+	}
+	return text, nil
 }

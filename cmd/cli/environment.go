@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"sluice/internal/textfile"
 )
@@ -49,12 +50,13 @@ var (
 // mistakesInEnvironment returns the lines that a shell or a .env file may have and that systemd reads otherwise, each
 // with its number. They cannot be made to work: systemd reads the file, and the gateway's user may not.
 func mistakesInEnvironment(text []byte) (mistakes []string) {
-	decoded := textfile.Decode(text)
-	if !isPlainUTF8(text, decoded) {
+	decoded, err := textfile.Decode(text)
+	wide := err == nil && !utf8.Valid(text)
+	if wide || bytes.HasPrefix(text, []byte("\ufeff")) {
 		mistakes = append(mistakes,
 			"1: warning: systemd reads neither a byte-order mark nor UTF-16; save the file as plain UTF-8")
 	}
-	if wrong, ok := errors.AsType[*textfile.EncodingError](textfile.Check(decoded)); ok {
+	if wrong, ok := errors.AsType[*textfile.EncodingError](err); ok {
 		mistakes = append(mistakes, fmt.Sprintf("%d: warning: %s; save the file as plain UTF-8", wrong.Line, wrong.Why))
 	}
 	for i, line := range strings.Split(string(decoded), "\n") {
@@ -74,17 +76,6 @@ func mistakesInEnvironment(text []byte) (mistakes []string) {
 		mistakes = append(mistakes, fmt.Sprintf("%d: warning: %s", i+1, mistake))
 	}
 	return mistakes
-}
-
-// isPlainUTF8 reports whether a file is neither in UTF-16 nor begins with a byte-order mark. decoded is its text.
-func isPlainUTF8(file, decoded []byte) bool {
-	if len(file) == 0 {
-		return true
-	}
-	if len(decoded) == 0 || bytes.IndexByte(file, 0) >= 0 {
-		return false
-	}
-	return file[0] == decoded[0] || file[0] == '\r' // decoding changes the ends of lines
 }
 
 // parseEnvironment returns the variables in text by the rules of EnvironmentFile in systemd.exec(5).

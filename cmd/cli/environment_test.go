@@ -44,7 +44,9 @@ func TestLinesThatSystemdReadsOtherwiseAreNamed(t *testing.T) {
 		"A=x${B}":               "1: warning: systemd does not replace",
 		"A: a":                  "1: warning: systemd ignores",
 		"\ufeffA=a":             "1: warning: systemd reads neither",
-		"A\x00=\x00a\x00":       "1: warning: systemd reads neither",
+		"\xff\xfeA\x00=\x00":    "1: warning: systemd reads neither",
+		"A\x00=\x00a\x00":       "1: warning: a NUL byte is not text; save",
+		"A=a\nB=\xfc":           "2: warning: the byte 0xFC is not UTF-8; save",
 	} {
 		got := strings.Join(mistakesInEnvironment([]byte(text)), "\n")
 		if !strings.HasPrefix(got, want) || want == "" && got != "" {

@@ -55,10 +55,13 @@ func (i *issuerFlags) read(cmd *cobra.Command) (*apifile.Issuer, error) {
 		return issuer, nil
 	}
 	text, err := readToken(cmd)
+	if err == nil {
+		text, err = textfile.Decode(text)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("read the token: %w", err)
 	}
-	return apifile.IssuerOf(string(textfile.Decode(text)))
+	return apifile.IssuerOf(string(text))
 }
 
 // maxTokenInput limits a token with its line breaks, in bytes. It is far above the longest that the gateway accepts,

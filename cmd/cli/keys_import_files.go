@@ -12,7 +12,6 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"sluice/internal/resources"
-	"sluice/internal/textfile"
 	"sluice/internal/yamlsize"
 )
 
@@ -32,9 +31,6 @@ type oldKey struct {
 // parseOldKeys returns the keys in a file, and the columns of a table that it has left out. algorithm is that of hashes
 // that name none. ignored are columns that restrict nothing.
 func parseOldKeys(data []byte, algorithm string, ignored []string) (keys []oldKey, leftOut []string, err error) {
-	if err := textfile.Check(data); err != nil {
-		return nil, nil, err
-	}
 	table := findKeyTable(data)
 	if table == nil || table.line > 1 { // a line of YAML may look like a header
 		keys, err = parseKeyExport(data, algorithm)

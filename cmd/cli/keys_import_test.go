@@ -65,7 +65,6 @@ consumers:
 	{"an ignored column", "", "key,last ip\none,192.0.2.7\n", "flag one map[]"},
 	{"a repeated column", "", "key,routes,Route\none,a,b\n", `"Route" is repeated`},
 	{"an open quote", "", "title\nkey,name\none,a\ntwo,\"b\n", "line 4: extraneous or missing"},
-	{"Latin-1", "", "key,name\none,M\xfcller\n", "line 2: the byte 0xFC is not UTF-8"},
 	{"no head", "", "acme,secret\n", "no keys found"},
 	{"nothing", "", "", "no keys found"},
 }

@@ -41,9 +41,9 @@ func readLogins() (logins, error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ENOTDIR):
 		// sudo may keep the home of another user, and that of a service may be /dev/null.
-	case err != nil:
+	case err != nil && !errors.As(err, new(*textfile.EncodingError)):
 		return l, fmt.Errorf("read the tokens of sluice auth login: %w", err)
-	case json.Unmarshal(text, &l) != nil:
+	case err != nil || json.Unmarshal(text, &l) != nil:
 		return l, fmt.Errorf("%s is damaged; delete it, and run sluice auth login again", path)
 	}
 	return l, nil

@@ -7,7 +7,6 @@ import (
 	"os"
 
 	"sluice/internal/pemtext"
-	"sluice/internal/textfile"
 )
 
 // TLS says how a receiver is verified, and which certificate it gets. A conf.ReceiverTLS converts to it.
@@ -23,7 +22,7 @@ type TLS struct {
 func (t TLS) Config() (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.ServerName, InsecureSkipVerify: t.InsecureSkipVerify}
 	if t.CA != "" {
-		text, err := textfile.Read(t.CA)
+		text, err := pemtext.ReadFile(t.CA)
 		if err != nil {
 			return nil, fmt.Errorf("CAs: %w", err)
 		}
@@ -58,11 +57,11 @@ func (t TLS) states() (states fileStates) {
 }
 
 func (t TLS) certificate() (*tls.Certificate, error) {
-	chain, err := textfile.Read(t.Cert)
+	chain, err := pemtext.ReadFile(t.Cert)
 	if err != nil {
 		return nil, fmt.Errorf("client certificate: %w", err)
 	}
-	key, err := textfile.Read(cmp.Or(t.Key, t.Cert))
+	key, err := pemtext.ReadFile(cmp.Or(t.Key, t.Cert))
 	if err != nil {
 		return nil, fmt.Errorf("key of the client certificate: %w", err)
 	}

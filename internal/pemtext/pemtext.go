@@ -16,6 +16,9 @@ import (
 // sequence is the first byte of a sequence of ASN.1, and so of everything in DER.
 const sequence = 0x30
 
+// ReadFile returns the bytes of a file for [Clean] or [Pool]. It does not decode them, because they may be DER.
+func ReadFile(path string) ([]byte, error) { return textfile.ReadBytes(path, textfile.MaxBytes) }
+
 // Clean returns PEM text that encoding/pem can read: UTF-8 without byte-order marks, each line ending with a line
 // feed, and each block beginning and ending on a line of its own. Without this, encoding/pem leaves out a block
 // that follows a byte-order mark, an indentation, or a file without a line break at its end.
@@ -26,7 +29,7 @@ func Clean(data []byte) []byte {
 	if blocks := fromDER(data); blocks != nil {
 		return blocks
 	}
-	text := textfile.Decode(data)
+	text, _ := textfile.Decode(data) // blocks are ASCII, and any bytes may stand between them (RFC 7468 §2)
 	if inner, err := base64.StdEncoding.DecodeString(string(bytes.TrimSpace(text))); err == nil && len(inner) > 0 {
 		return Clean(inner)
 	}
@@ -101,6 +104,9 @@ func Advice(data []byte) string {
 	case len(data) > 0 && data[0] == sequence:
 		return "if it is PKCS #12, convert it (openssl pkcs12 -in FILE -nodes -out FILE.pem)"
 	}
+	if _, err := textfile.Decode(data); err != nil {
+		return err.Error()
+	}
 	return ""
 }
 
@@ -111,8 +117,13 @@ func Pool(path string, data []byte) (*x509.CertPool, error) {
 	if pool.AppendCertsFromPEM(Clean(data)) {
 		return pool, nil
 	}
+	return nil, fmt.Errorf("CA certificates: %w", NoCertificate(path, data))
+}
+
+// NoCertificate returns the error for a file with this content, in which no certificate was found.
+func NoCertificate(path string, data []byte) error {
 	if advice := Advice(data); advice != "" {
-		return nil, fmt.Errorf("CA certificates: %s holds no PEM certificate; %s", path, advice)
+		return fmt.Errorf("%s holds no PEM certificate; %s", path, advice)
 	}
-	return nil, fmt.Errorf("CA certificates: %s holds no PEM certificate", path)
+	return fmt.Errorf("%s holds no PEM certificate", path)
 }

@@ -44,6 +44,7 @@ func TestEveryBlockIsFound(t *testing.T) {
 		"CRLF":                     strings.ReplaceAll(mark+one+two, "\n", "\r\n"),
 		"CR":                       strings.ReplaceAll(one+two, "\n", "\r"),
 		"UTF-16":                   string(wide),
+		"Latin-1 between":          "# Z\xfcrich\r" + one + "friendlyName: \x00a\r" + two,
 		"indented":                 "  " + strings.ReplaceAll(one+two, "\n", "\n  "),
 		"no line break in between": strings.TrimSpace(one) + two,
 		"text before each":         "subject=CN = a\n" + one + "issuer: -----\n" + two,

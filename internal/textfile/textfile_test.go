@@ -1,7 +1,6 @@
 package textfile
 
 import (
-	"bytes"
 	"encoding/binary"
 	"math/rand/v2"
 	"strings"
@@ -18,19 +17,18 @@ func TestEveryWayToSaveATextGivesThatText(t *testing.T) {
 	for range 200 {
 		text := "ab"
 		for range random.IntN(20) {
-			text += []string{"x", "ü", "例", "😀", "\n", " ", "#"}[random.IntN(7)]
+			text += []string{"x", "ü", "例", "😀", "\ufffd", "\n", " ", "#"}[random.IntN(8)]
 		}
-		for _, mark := range []string{"", "\ufeff"} {
-			for _, end := range []string{"\n", "\r\n", "\r", "\r\r\n"} {
-				saved := mark + strings.ReplaceAll(text, "\n", end)
-				for _, data := range [][]byte{
-					[]byte(saved),
-					wide(binary.LittleEndian, utf16.Encode([]rune(saved))), wide(binary.BigEndian, utf16.Encode([]rune(saved))),
-					wide(binary.LittleEndian, []rune(saved)), wide(binary.BigEndian, []rune(saved)),
-				} {
-					if got := string(Decode(data)); got != text {
-						t.Fatalf("%q gives %q, want %q", data, got, text)
-					}
+		for _, end := range []string{"\n", "\r\n", "\r", "\r\r\n"} {
+			saved := strings.ReplaceAll(text, "\n", end)
+			marked := []rune("\ufeff" + saved)
+			for _, data := range [][]byte{
+				[]byte(saved), []byte(string(marked)),
+				wide(binary.LittleEndian, utf16.Encode(marked)), wide(binary.BigEndian, utf16.Encode(marked)),
+				wide(binary.LittleEndian, marked), wide(binary.BigEndian, marked),
+			} {
+				if got, err := Decode(data); err != nil || string(got) != text {
+					t.Fatalf("%q gives %q and %v, want %q", data, got, err, text)
 				}
 			}
 		}
@@ -39,20 +37,18 @@ func TestEveryWayToSaveATextGivesThatText(t *testing.T) {
 
 func TestDecode(t *testing.T) {
 	for data, want := range map[string]string{
-		"":                             "",
-		"\ufeffa\r\n\ufeffb\r\n":       "a\nb\n", // two files, joined
-		"M\xfcnchen":                   "M\xfcnchen",
-		"\xff\xfea\x00b":               "\xff\xfea\x00b", // cut off
-		"\x00\x01\x00\x02\x03\x04\xff": "\x00\x01\x00\x02\x03\x04\xff",
+		"":                       "",
+		"\xff\xfe":               "",
+		"\ufeffa\r\n\ufeffb\r\n": "a\nb\n", // two files, joined
 	} {
-		if got := string(Decode([]byte(data))); got != want {
-			t.Errorf("%q gives %q, want %q", data, got, want)
+		if got, err := Decode([]byte(data)); err != nil || string(got) != want {
+			t.Errorf("%q gives %q and %v, want %q", data, got, err, want)
 		}
 	}
 }
 
 func TestTheLimit(t *testing.T) {
-	if _, err := ReadFrom(bytes.NewReader(make([]byte, 10)), 10); err != nil {
+	if _, err := ReadFrom(strings.NewReader("0123456789"), 10); err != nil {
 		t.Error(err)
 	}
 	if _, err := ReadUpTo("/dev/zero", 1<<20); err == nil || err.Error() != "read /dev/zero: the file is larger than 1MiB" {

@@ -51,7 +51,14 @@ func (s *keySource) fetch(ctx context.Context) (body []byte, maxAge time.Duratio
 		}
 		defer f.Close()
 		body, err = readBounded(f)
-		return textfile.Decode(body), 0, err
+		if err != nil {
+			return nil, 0, err
+		}
+		body, err = textfile.Decode(body)
+		if err != nil {
+			return nil, 0, fmt.Errorf("%s: %w", u.Path, err)
+		}
+		return body, 0, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()

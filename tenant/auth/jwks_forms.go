@@ -25,8 +25,9 @@ var errNoKeyList = errors.New("no list of keys")
 // one of the forms in which issuers publish keys besides: a single JWK, certificates in PEM by their ids (Firebase), or
 // public keys and certificates in PEM.
 func listedKeys(body []byte) (list []func() (*publicKey, error), err error) {
+	body, _ = textfile.Decode(body) // keys are ASCII, and the operator cannot correct the rest of an issuer's response
 	var members map[string]json.RawMessage
-	if err := json.Unmarshal(textfile.Decode(body), &members); err != nil {
+	if err := json.Unmarshal(body, &members); err != nil {
 		list = keysInPEM("", body)
 		if list == nil {
 			return nil, err
@@ -40,7 +41,7 @@ func listedKeys(body []byte) (list []func() (*publicKey, error), err error) {
 			return nil, err
 		}
 	case members["kty"] != nil:
-		keys = append(keys, textfile.Decode(body))
+		keys = append(keys, body)
 	default:
 		for _, id := range slices.Sorted(maps.Keys(members)) {
 			var text string
@@ -64,7 +65,7 @@ func listedKeys(body []byte) (list []func() (*publicKey, error), err error) {
 // keysInPEM returns the keys in a text that begins with a PEM block. Of certificates only the first counts, because
 // those after it are its chain.
 func keysInPEM(id string, text []byte) (list []func() (*publicKey, error)) {
-	text = textfile.Decode(text)
+	text, _ = textfile.Decode(text) // PEM is ASCII
 	if !bytes.HasPrefix(bytes.TrimSpace(text), []byte("-----BEGIN ")) {
 		return nil
 	}

@@ -14,7 +14,6 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/pemtext"
-	"sluice/internal/textfile"
 )
 
 // suites returns the TLS 1.2 cipher suites. Their order does not matter: crypto/tls orders them by whether both
@@ -99,7 +98,7 @@ func Client(t conf.UpstreamTLS, host string) (*tls.Config, error) {
 		return nil, errors.New("an https upstream needs a host name to verify")
 	}
 	if t.CA != "" {
-		text, err := textfile.Read(t.CA)
+		text, err := pemtext.ReadFile(t.CA)
 		if err != nil {
 			return nil, fmt.Errorf("CAs: %w", err)
 		}

@@ -78,8 +78,8 @@ func quoteNumbers(text []byte) []byte {
 
 // read parses a document into a tree.
 func read(text []byte) (map[string]any, error) {
-	text = textfile.Decode(text)
-	if err := textfile.Check(text); err != nil {
+	text, err := textfile.Decode(text)
+	if err != nil {
 		return nil, err
 	}
 	// Every value except the first of an object or list follows a comma or a line break, so a document with too
@@ -91,7 +91,7 @@ func read(text []byte) (map[string]any, error) {
 		return nil, fmt.Errorf("the document has more than %d objects and lists", maxContainers)
 	}
 	var value any
-	err := errors.ErrUnsupported
+	err = errors.ErrUnsupported
 	if trimmed := bytes.TrimSpace(text); len(trimmed) > 0 && trimmed[0] == '{' {
 		value, err = decodeJSON(text)
 	}

@@ -409,8 +409,8 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		"d.toml":     {"# gr\u00fc\u00dfe\n[http.routers.a]\nrule = \"PathPrefix(`/`)\"\nservice = \"s\"\n[[http.services.s.loadBalancer.servers]]\nurl = \"http://10.0.0.1\"\n", readTraefik},
 	} {
 		for name, text := range map[string]string{
-			"plain": c.text, "with a mark": "\ufeff" + c.text, "from Windows": windows(c.text), "UTF-16": utf16le(windows(c.text)), "UTF-16 without a mark": utf16le(c.text)[2:],
-			"Windows-1252": strings.NewReplacer("\u00fc", "\xfc", "\u00df", "\xdf").Replace(c.text), "without a last line feed": strings.TrimSuffix(c.text, "\n"),
+			"plain": c.text, "with a mark": "\ufeff" + c.text, "from Windows": windows(c.text), "UTF-16": utf16le(windows(c.text)),
+			"without a last line feed": strings.TrimSuffix(c.text, "\n"),
 		} {
 			d, err := c.read(write(t, product, text))
 			if err != nil {
@@ -421,6 +421,39 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 				t.Errorf("%s, %s: %d services, %d routes, %v", product, name, services, routes, remarks)
 			}
 		}
+		for name, text := range map[string]string{
+			"UTF-16 without a mark": utf16le(c.text)[2:], "Windows-1252": strings.ReplaceAll(c.text, "\u00fc", "\xfc"),
+		} {
+			_, err := c.read(write(t, product, text))
+			wantEncodingError(t, name, err, product)
+		}
+		file := write(t, product, c.text)
+		writeBeside(t, file, ".env", "HOST=b\xfcro\n")
+		_, err := c.read(file)
+		wantEncodingError(t, "beside "+product, err, ".env")
+	}
+}
+
+func TestAnIncludedFileInAWrongEncodingEndsTheImport(t *testing.T) {
+	for _, include := range []string{"staff.inc", "*.inc"} {
+		file := write(t, "nginx.conf", "server { location / { include "+include+"; proxy_pass http://10.0.0.1; } }\n")
+		writeBeside(t, file, "staff.inc", "allow 192.0.2.1; # B\xfcro\ndeny all;\n")
+		_, err := nginx.Read(file, "")
+		wantEncodingError(t, include, err, "staff.inc")
+	}
+}
+
+func writeBeside(t *testing.T, file, name, text string) {
+	t.Helper()
+	if err := os.WriteFile(filepath.Join(filepath.Dir(file), name), []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func wantEncodingError(t *testing.T, name string, err error, file string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), file+": line 1: ") || !strings.Contains(err.Error(), "as UTF-8") {
+		t.Errorf("%s: got %v, want the first line of %s, and how to save it", name, err, file)
 	}
 }
 

@@ -8,10 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
-	"golang.org/x/text/encoding/charmap"
 
 	"sluice/conf"
 	"sluice/internal/textfile"
@@ -24,15 +22,8 @@ const maxBytes = 16 << 20
 // maxNodes limits its tree, as yamlsize counts.
 const maxNodes = 2_000_000
 
-// ReadText returns the content of a file as UTF-8 without a byte order mark and with plain ends of lines. Files come as
-// people save them: Windows writes UTF-16, and old editors Windows-1252.
-func ReadText(file string) ([]byte, error) {
-	text, err := textfile.ReadUpTo(file, maxBytes)
-	if err != nil || utf8.Valid(text) {
-		return text, err
-	}
-	return charmap.Windows1252.NewDecoder().Bytes(text)
-}
+// ReadText returns the text of a file: see [textfile.Decode].
+func ReadText(file string) ([]byte, error) { return textfile.ReadUpTo(file, maxBytes) }
 
 // FolderOf returns path if it names a folder, and otherwise the folder that it is in.
 func FolderOf(path string) string {

@@ -2,6 +2,7 @@ package draft
 
 import (
 	"cmp"
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,6 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"sluice/conf"
+	"sluice/internal/textfile"
 )
 
 // Variables are those of a source file. Their values come from the environment, or from the file .env beside it.
@@ -22,13 +24,21 @@ type Variables struct {
 
 // NewVariables returns the variables of a file. The groups name, name2 and otherwise of reference have the parts of a
 // variable in a text. A match without a name stands for its first character.
-func NewVariables(file string, reference *regexp.Regexp) *Variables {
-	values, _ := ReadEnvFile(filepath.Join(filepath.Dir(file), ".env")) // there need not be one
-	return &Variables{source: file, reference: reference, file: values}
+func NewVariables(file string, reference *regexp.Regexp) (*Variables, error) {
+	values, err := ReadEnvFile(filepath.Join(filepath.Dir(file), ".env"))
+	if errors.As(err, new(*textfile.EncodingError)) { // there need not be such a file
+		return nil, err
+	}
+	return &Variables{source: file, reference: reference, file: values}, nil
 }
 
-// assignment matches a line of an env file, with the name and the rest as its groups. A byte order mark may come first.
-var assignment = regexp.MustCompile(`^\x{FEFF}?\s*(?:export\s+)?([\w.-]+)\s*[=:](.*)`)
+// WithReference returns the same variables for another form of reference, with remarks of their own.
+func (v *Variables) WithReference(reference *regexp.Regexp) *Variables {
+	return &Variables{source: v.source, reference: reference, file: v.file}
+}
+
+// assignment matches a line of an env file, with the name and the rest as its groups.
+var assignment = regexp.MustCompile(`^\s*(?:export\s+)?([\w.-]+)\s*[=:](.*)`)
 
 // quotedValue matches a value in double or single quotes, with a group for each.
 var quotedValue = regexp.MustCompile(`^\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)')`)

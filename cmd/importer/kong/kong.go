@@ -42,7 +42,10 @@ func Read(file string) (*draft.Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	variables := draft.NewVariables(file, reference)
+	variables, err := draft.NewVariables(file, reference)
+	if err != nil {
+		return nil, err
+	}
 	for _, part := range []string{"services", "routes", "upstreams", "targets", "plugins", "_plugin_configs"} {
 		variables.ExpandAll(root.Get(part)) // credentials need no values
 	}

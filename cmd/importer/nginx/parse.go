@@ -15,6 +15,7 @@ import (
 	crossplane "github.com/nginxinc/nginx-go-crossplane"
 
 	"sluice/cmd/importer/draft"
+	"sluice/internal/textfile"
 )
 
 // maxDepth limits how many blocks may be in each other, because the parser calls itself for each.
@@ -27,7 +28,7 @@ const missing = "this file cannot be read here, and may limit or reject callers"
 const maxDirectives = 1_000_000
 
 // parse returns the directives of the file and of those that it includes, and remarks about variables without a value.
-// An include remains where its file cannot be read.
+// An include remains where its file cannot be read. A file in a wrong encoding is an error.
 func parse(file string) (crossplane.Directives, []draft.Remark, error) {
 	folder := filepath.Dir(file)
 	absent := map[string]bool{} // patterns without a folder
@@ -46,7 +47,7 @@ func parse(file string) (crossplane.Directives, []draft.Remark, error) {
 	for _, e := range payload.Errors {
 		// nginx would not start with such a file, and what the parser skips may protect something.
 		p, ok := errors.AsType[*crossplane.ParseError](e.Error)
-		if !ok || !strings.HasPrefix(p.Statement, "include") {
+		if !ok || !strings.HasPrefix(p.Statement, "include") || errors.As(p, new(*textfile.EncodingError)) {
 			return nil, nil, fmt.Errorf("read the configuration of nginx: %w", e.Error)
 		}
 	}
@@ -59,7 +60,10 @@ func parse(file string) (crossplane.Directives, []draft.Remark, error) {
 		return nil, nil, fmt.Errorf("%s has more than %d directives with the files that it includes", file,
 			maxDirectives)
 	}
-	variables := draft.NewVariables(file, environment)
+	variables, err := draft.NewVariables(file, environment)
+	if err != nil {
+		return nil, nil, err
+	}
 	substitute(flat(all), variables)
 	return all, variables.Remarks(), nil
 }

@@ -133,13 +133,16 @@ func (r *reader) readFile(file string) (draft.Value, error) {
 	if hasObjects(text) {
 		return r.fromObjects(file, text)
 	}
-	variables := draft.NewVariables(file, template)
+	variables, err := draft.NewVariables(file, template)
+	if err != nil {
+		return draft.Value{}, err
+	}
 	root, err := draft.Parse(file, []byte(variables.Expand(string(text))))
 	if err != nil {
 		return root, err
 	}
 	if root.Get("services").Exists() && !root.Get("http").Exists() {
-		c := newCompose(file, root, &r.selection)
+		c := newCompose(file, root, variables, &r.selection)
 		r.composed = append(r.composed, c)
 		return draft.NewValue(file, c.tree), nil
 	}

@@ -2,6 +2,7 @@ package traefik
 
 import (
 	"cmp"
+	"errors"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"sluice/cmd/importer/draft"
+	"sluice/internal/textfile"
 )
 
 // compose makes the configuration of a Compose file: the static one from the arguments and the environment of Traefik,
@@ -37,15 +39,15 @@ type leftOutRouter struct {
 }
 
 // newCompose reads the static configuration in a Compose file, and adds to the selection.
-func newCompose(file string, root draft.Value, s *selection) *compose {
+func newCompose(file string, root draft.Value, variables *draft.Variables, s *selection) *compose {
 	c := &compose{
 		file:         file,
 		tree:         draft.Mapping(1),
 		doubtful:     draft.Mapping(1),
 		containers:   root.Get("services").Members(),
 		selection:    s,
-		values:       draft.NewVariables(file, reference),
-		silentValues: draft.NewVariables(file, reference),
+		values:       variables.WithReference(reference),
+		silentValues: variables.WithReference(reference),
 	}
 	for _, container := range c.containers {
 		c.static(container)
@@ -235,6 +237,9 @@ func (c *compose) static(container draft.Value) {
 		err := c.addEnvFile(filepath.Dir(entry.Source().File), c.silentValues.Expand(name))
 		if err != nil && isTraefik {
 			c.selection.unread = "the unreadable env_file " + name
+			if wrong, ok := errors.AsType[*textfile.EncodingError](err); ok {
+				c.selection.unread += " (" + wrong.Error() + ")"
+			}
 		}
 	}
 }

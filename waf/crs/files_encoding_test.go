@@ -1,0 +1,35 @@
+package crs
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// A rule set without the file, or with an empty list in its place, would let pass what the operator denies.
+func TestAFileInAWrongEncodingGivesNoRuleSet(t *testing.T) {
+	for _, broken := range []string{"own.conf", "addresses.txt", "words.txt"} {
+		dir := t.TempDir()
+		files := map[string]string{
+			"own.conf": `SecRule REMOTE_ADDR "@ipMatchFromFile addresses.txt" "id:1,phase:1,deny"` + "\n" +
+				`SecRule ARGS "@pmFromFile words.txt" "id:2,phase:1,deny"` + "\n",
+			"addresses.txt": "192.0.2.1\n",
+			"words.txt":     "swordfish\n",
+		}
+		files[broken] = "\n# B\xfcro\n" + files[broken]
+		for name, text := range files {
+			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		rules := []string{filepath.Join(dir, "own.conf")}
+		set, err := NewRuleSet(Profile{Paranoia: 1, Rules: rules, Files: ReadFiles(rules, nil).Texts})
+		if err == nil {
+			set.Close()
+		}
+		if want := broken + ": line 2: the byte 0xFC is not UTF-8"; err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
