@@ -43,7 +43,8 @@ func (v value) text() (s string, ok bool) {
 	return unescaped, err == nil
 }
 
-// items yields the elements of an array, or in turn the names and the values of an object.
+// items yields the elements of an array, or in turn the names and the values of an object. It does not use
+// jsontext, which validates the text again at each level and so takes 1.3 to 2 times as long for a message.
 func (v value) items() iter.Seq[value] {
 	return func(yield func(value) bool) {
 		for at := 1; at < len(v)-1; {

@@ -10,7 +10,7 @@ import (
 )
 
 // Members yields the names and values of a line in their order, as written: texts without their quotes,
-// objects and arrays whole.
+// objects and arrays whole. It does not use jsontext, which takes four times as long for an ordinary line.
 func Members(line []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(name, value []byte) bool) {
 		for at := 1; at < len(line) && line[at] == '"'; at++ { // after a brace or a comma

@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,35 +22,61 @@ const (
 	MaxDetailBytes = 500     // bytes in the detail of one validation error
 )
 
-// checkedBody rejects a body whose parsing would take too much time or memory, and removes a byte-order mark. The body
-// must be UTF-8, be nested no deeper than MaxDepth, and have at most MaxValues values.
+// checkedBody rejects a body whose parsing would take too much time or memory. The body must be UTF-8, be nested no
+// deeper than MaxDepth, and have at most MaxValues values. The result has no byte-order mark, and has [wholeNumbers].
+// A syntax error is left to the parser, which stops at the same place.
 func checkedBody(body []byte) ([]byte, error) {
 	body = bytes.TrimPrefix(body, []byte("\uFEFF"))
+	if !utf8.Valid(body) {
+		return nil, encodingError(body)
+	}
+	// Like encoding/json, this accepts repeated names and lone surrogates. It reads a Buffer without copying it.
+	dec := jsontext.NewDecoder(bytes.NewBuffer(body), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	numbers := wholeNumbers{body: body}
+	for commas := 0; ; {
+		container, before := dec.StackIndex(dec.StackDepth())
+		token, err := dec.ReadToken()
+		if err != nil {
+			return body, nil
+		}
+		if followsComma(token.Kind(), container, before) {
+			commas++
+		}
+		switch {
+		case dec.StackDepth() > MaxDepth:
+			return nil, fmt.Errorf("it is nested more than %d levels deep", MaxDepth)
+		case commas >= MaxValues:
+			return nil, fmt.Errorf("it has more than %d values", MaxValues)
+		case token.Kind() == jsontext.KindNumber:
+			numbers.add(token.String(), int(dec.InputOffset()))
+		}
+		if dec.StackDepth() == 0 {
+			break
+		}
+	}
+	if rest := body[dec.InputOffset():]; len(bytes.TrimSpace(rest)) > 0 { // 1.0.0 must not become 1.0
+		return body, nil
+	}
+	return numbers.result(), nil
+}
+
+// followsComma reports whether a token does so in an array or object that has so many names and values before it.
+func followsComma(token, container jsontext.Kind, before int64) bool {
+	if before == 0 || token == jsontext.KindEndArray || token == jsontext.KindEndObject {
+		return false
+	}
+	return container == jsontext.KindBeginArray || before%2 == 0
+}
+
+// encodingError names the first byte of body that is not UTF-8.
+func encodingError(body []byte) error {
 	for at, r := range string(body) {
 		if r == utf8.RuneError && !bytes.HasPrefix(body[at:], []byte("\uFFFD")) {
 			line := 1 + bytes.Count(body[:at], []byte("\n"))
-			return nil, fmt.Errorf("line %d: byte %d, 0x%X, is not UTF-8; send the text in this encoding",
-				line, at, body[at])
+			return fmt.Errorf("line %d: byte %d, 0x%X, is not UTF-8; send the text in this encoding", line, at, body[at])
 		}
 	}
-	var depth, commas int
-	for rest := body; len(rest) > 0; rest = rest[tokenLength(rest):] {
-		switch rest[0] {
-		case '[', '{':
-			depth++
-			if depth > MaxDepth {
-				return nil, fmt.Errorf("it is nested more than %d levels deep", MaxDepth)
-			}
-		case ']', '}':
-			depth--
-		case ',':
-			commas++
-			if commas >= MaxValues {
-				return nil, fmt.Errorf("it has more than %d values", MaxValues)
-			}
-		}
-	}
-	return body, nil
+	return nil
 }
 
 // unprintable returns the first character that no name or reason needs and that files, terminals or databases

@@ -188,7 +188,7 @@ func (c *Call) decodeAs(pattern string, body []byte, v any) error {
 	if err != nil {
 		return malformedError(err)
 	}
-	body = c.env.Document().canonical(pattern, wholeNumbers(body))
+	body = c.env.Document().canonical(pattern, body)
 	faults, err := c.env.Document().bodyFaults(pattern, body)
 	if err != nil {
 		return malformedError(err)

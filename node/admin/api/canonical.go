@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"sluice/internal/jsonedit"
 	"sluice/internal/must"
 	"sluice/internal/netset"
 	"sluice/internal/timetext"
@@ -106,33 +105,29 @@ func (r *rewriter) appendNetworks(list []any, text string) []any {
 // smallFloat matches a JSON number with so few digits, and so small an exponent, that exact evaluation is cheap.
 var smallFloat = regexp.MustCompile(`^-?(?:0|[1-9][0-9]{0,19})(?:\.[0-9]{1,20})?(?:[eE][-+]?0?[0-9]{1,2})?$`)
 
-// wholeNumbers returns body with 1000.0 and 1e3 written as 1000. They are integers for JSON Schema, and Python,
-// Terraform and spreadsheets write integers that way, but encoding/json does not decode them into a Go integer.
-func wholeNumbers(body []byte) []byte {
-	out := make([]byte, 0, len(body))
-	for len(body) > 0 {
-		token := body[:tokenLength(body)]
-		body = body[len(token):]
-		if token[0] != '"' && bytes.ContainsAny(token, ".eE") && smallFloat.Match(token) {
-			if n, ok := new(big.Rat).SetString(string(token)); ok && n.IsInt() && n.Num().IsInt64() {
-				token = n.Num().Append(nil, 10)
-			}
-		}
-		out = append(out, token...)
-	}
-	return out
+// wholeNumbers rewrites a body with 1000.0 and 1e3 as 1000. They are integers for JSON Schema, and Python, Terraform
+// and spreadsheets write integers that way, but encoding/json does not decode them into a Go integer.
+type wholeNumbers struct {
+	body   []byte
+	out    []byte // stands for body[:copied]
+	copied int
 }
 
-// tokenLength returns the length of the JSON string or number at the start of b, or 1 if b starts with anything else.
-func tokenLength(b []byte) int {
-	switch c := b[0]; {
-	case c == '"':
-		if end := jsonedit.StringEnd(b, 0); end > 0 {
-			return end
-		}
-		return len(b)
-	case c == '-', '0' <= c && c <= '9':
-		return len(b) - len(bytes.TrimLeft(b, "-+.eE0123456789"))
+// add takes the next number of the body, which ends at an offset.
+func (w *wholeNumbers) add(number string, end int) {
+	if !strings.ContainsAny(number, ".eE") || !smallFloat.MatchString(number) {
+		return
 	}
-	return 1
+	if n, ok := new(big.Rat).SetString(number); ok && n.IsInt() && n.Num().IsInt64() {
+		w.out = append(w.out, w.body[w.copied:end-len(number)]...)
+		w.out = n.Num().Append(w.out, 10)
+		w.copied = end
+	}
+}
+
+func (w *wholeNumbers) result() []byte {
+	if w.copied == 0 {
+		return w.body
+	}
+	return append(w.out, w.body[w.copied:]...)
 }

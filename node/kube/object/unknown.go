@@ -1,9 +1,10 @@
 package object
 
 import (
-	"bytes"
 	"encoding/json"
-	"strings"
+	jsonv2 "encoding/json/v2"
+	"errors"
+	"strconv"
 
 	"sluice/internal/humanize"
 )
@@ -20,33 +21,36 @@ type Unknown struct {
 const maxFieldName = 100
 
 // decode reads text into part, which embeds u. A nested part with its own [Unknown] notes its fields itself.
-func (u *Unknown) decode(text []byte, part any) error {
+func decode[T any](text []byte, part *T, u *Unknown) error {
 	if err := json.Unmarshal(text, part); err != nil {
 		return err
 	}
-	strict := json.NewDecoder(bytes.NewReader(text))
-	strict.DisallowUnknownFields()
-	if err := strict.Decode(part); err != nil { // all other errors have been returned above
-		name := strings.TrimPrefix(err.Error(), "json: unknown field ")
-		u.UnknownField = humanize.Shorten(name, maxFieldName)
+	// The options of v1 match names as above, but its errors have the name only as text. Without them, decoding stops
+	// at the unknown field, so it fills another value.
+	err := jsonv2.Unmarshal(text, new(T), json.DefaultOptionsV1(), json.ReportErrorsWithLegacySemantics(false),
+		jsonv2.RejectUnknownMembers(true))
+	unknown, ok := errors.AsType[*jsonv2.SemanticError](err)
+	if !ok || unknown.Err != jsonv2.ErrUnknownName {
+		return err
 	}
+	u.UnknownField = humanize.Shorten(strconv.Quote(unknown.JSONPointer.LastToken()), maxFieldName)
 	return nil
 }
 
 // UnmarshalJSON implements [json.Unmarshaler].
 func (s *GatewaySpec) UnmarshalJSON(text []byte) error {
 	type fields GatewaySpec
-	return s.decode(text, (*fields)(s))
+	return decode(text, (*fields)(s), &s.Unknown)
 }
 
 // UnmarshalJSON implements [json.Unmarshaler].
 func (s *ListenerSetSpec) UnmarshalJSON(text []byte) error {
 	type fields ListenerSetSpec
-	return s.decode(text, (*fields)(s))
+	return decode(text, (*fields)(s), &s.Unknown)
 }
 
 // UnmarshalJSON implements [json.Unmarshaler].
 func (l *Listener) UnmarshalJSON(text []byte) error {
 	type fields Listener
-	return l.decode(text, (*fields)(l))
+	return decode(text, (*fields)(l), &l.Unknown)
 }
