@@ -2,6 +2,7 @@ package nginx
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -33,10 +34,20 @@ func parse(file string) (crossplane.Directives, []draft.Remark, error) {
 	folder := filepath.Dir(file)
 	absent := map[string]bool{} // patterns without a folder
 	var read tally
+	var undecodable error // the parser keeps only the text of an error
 	payload, err := parseWith(file, crossplane.ParseOptions{
-		Open: func(path string) (io.ReadCloser, error) { return open(folder, path, &read) },
+		Open: func(path string) (io.ReadCloser, error) {
+			r, err := open(folder, path, &read)
+			if errors.As(err, new(*textfile.EncodingError)) {
+				undecodable = cmp.Or(undecodable, err)
+			}
+			return r, err
+		},
 		Glob: func(pattern string) ([]string, error) { return glob(folder, pattern, absent) },
 	})
+	if undecodable != nil {
+		return nil, nil, undecodable
+	}
 	if read.tooLarge() {
 		return nil, nil, fmt.Errorf("%s has more than %d directives or %d words with the files that it includes", file,
 			maxDirectives, maxWords)
@@ -47,7 +58,7 @@ func parse(file string) (crossplane.Directives, []draft.Remark, error) {
 	for _, e := range payload.Errors {
 		// nginx would not start with such a file, and what the parser skips may protect something.
 		p, ok := errors.AsType[*crossplane.ParseError](e.Error)
-		if !ok || !strings.HasPrefix(p.Statement, "include") || errors.As(p, new(*textfile.EncodingError)) {
+		if !ok || !strings.HasPrefix(p.Statement, "include") {
 			return nil, nil, fmt.Errorf("read the configuration of nginx: %w", e.Error)
 		}
 	}
