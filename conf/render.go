@@ -36,9 +36,9 @@ func (p Problems) Render(w io.Writer, source func(file string) []byte, color boo
 	var b strings.Builder
 	for i, problem := range p {
 		if i == 0 || problem.Position.File != p[i-1].Position.File {
-			text, _ := textfile.Decode(source(problem.Position.File)) // the error is among the problems
+			text, err := textfile.Decode(source(problem.Position.File))
 			masks, lines = nil, nil
-			if hasExcerpts(text) {
+			if err == nil && hasExcerpts(text) { // in a wrong encoding, secrets cannot be found
 				masks, lines = secretSpans(text), strings.Split(string(text), "\n")
 			}
 		}

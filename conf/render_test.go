@@ -204,3 +204,15 @@ func TestNamesFromOtherGatewaysAreRecognised(t *testing.T) {
 		}
 	}
 }
+
+func TestAFileInAWrongEncodingHasNoExcerpt(t *testing.T) {
+	data := []byte(strings.Join(strings.Split("admin: {token: swordfish}", ""), "\x00"))
+	_, problems := Parse("f", data, nil)
+	var b strings.Builder
+	if err := problems.Render(&b, only(data), false); err != nil {
+		t.Fatal(err)
+	}
+	if got := b.String(); strings.Contains(got, " | ") || !strings.Contains(got, "save the file as UTF-8") {
+		t.Errorf("got %q, want the advice without the line", got)
+	}
+}
