@@ -2,6 +2,7 @@ package nginx
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 	crossplane "github.com/nginxinc/nginx-go-crossplane"
 
 	"sluice/cmd/importer/draft"
+	"sluice/internal/textfile"
 )
 
 // maxDepth limits how many blocks may be in each other, because the parser calls itself for each.
@@ -27,15 +29,25 @@ const missing = "this file cannot be read here, and may limit or reject callers"
 const maxDirectives = 1_000_000
 
 // parse returns the directives of the file and of those that it includes, and remarks about variables without a value.
-// An include remains where its file cannot be read.
+// An include remains where its file cannot be read. A file in a wrong encoding is an error.
 func parse(file string) (crossplane.Directives, []draft.Remark, error) {
 	folder := filepath.Dir(file)
 	absent := map[string]bool{} // patterns without a folder
 	var read tally
+	var undecodable error // the parser keeps only the text of an error
 	payload, err := parseWith(file, crossplane.ParseOptions{
-		Open: func(path string) (io.ReadCloser, error) { return open(folder, path, &read) },
+		Open: func(path string) (io.ReadCloser, error) {
+			r, err := open(folder, path, &read)
+			if errors.As(err, new(*textfile.EncodingError)) {
+				undecodable = cmp.Or(undecodable, err)
+			}
+			return r, err
+		},
 		Glob: func(pattern string) ([]string, error) { return glob(folder, pattern, absent) },
 	})
+	if undecodable != nil {
+		return nil, nil, undecodable
+	}
 	if read.tooLarge() {
 		return nil, nil, fmt.Errorf("%s has more than %d directives or %d words with the files that it includes", file,
 			maxDirectives, maxWords)
@@ -59,7 +71,10 @@ func parse(file string) (crossplane.Directives, []draft.Remark, error) {
 		return nil, nil, fmt.Errorf("%s has more than %d directives with the files that it includes", file,
 			maxDirectives)
 	}
-	variables := draft.NewVariables(file, environment)
+	variables, err := draft.NewVariables(file, environment)
+	if err != nil {
+		return nil, nil, err
+	}
 	substitute(flat(all), variables)
 	return all, variables.Remarks(), nil
 }
