@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"sluice/internal/textfile"
 	"sluice/node/admin/keyapi"
 	"sluice/tenant/auth"
 )
@@ -45,6 +47,9 @@ valid again.`
 			return err
 		}
 		data, err := readText(cmd.InOrStdin(), args[0], maxKeyFile)
+		if errors.As(err, new(*textfile.EncodingError)) {
+			return fmt.Errorf("%w; from a spreadsheet, export CSV in UTF-8", err)
+		}
 		if err != nil {
 			return err
 		}
@@ -120,7 +125,8 @@ func (r *keyRun) send(k *oldKey, dry, create bool) error {
 	path := withSwitch("/api/v1/keys", "dry_run", dry)
 	path = withSwitch(path, "create", create)
 	path = withSwitch(path, "by_name", !create && isSet(r.cmd, "by-name")) // with create, the id has replaced the name
-	path = withSwitch(path, "restore_revoked", r.restore)
+	// Also false is sent, because a gateway that does not know the parameter must fail: it would restore revoked keys.
+	path = withQuery(path, "restore_revoked", strconv.FormatBool(r.restore))
 	err := r.api.Call(r.cmd.Context(), http.MethodPost, path, k.body(r.common), &made)
 	known, isKnown := knownKey(err)
 	switch {

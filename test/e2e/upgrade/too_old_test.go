@@ -28,6 +28,7 @@ admin: {address: "{{.Admin}}", token: the-operator-of-this-test}
 cluster: {bind: "{{.Gossip}}", join: [{{.Peers}}], secret: "{{.Secret}}", nodes: {{.Nodes}}}
 {{end}}
 {{.Redis}}
+auth: {api_keys: {}}
 routes: [{path: /*, respond: ok, auth: none, limit: {requests: 100000, per: 1h, by: route}}]
 `
 
@@ -75,6 +76,19 @@ func TestAnUpgradeInPlaceWithAVersionThatIsTooOldFails(t *testing.T) {
 	g.Start()
 	g.Client(t).Get("/").Want(http.StatusOK)
 	refused(tooOldRelease(t)) // the way back
+}
+
+// Such a gateway would import a revoked key like a new one.
+func TestNoKeyIsImportedIntoAGatewayThatIsTooOld(t *testing.T) {
+	long.Only(t, "released")
+	t.Parallel()
+	g := startTooOld(t, 1, "").Nodes[0]
+	file := filepath.Join(t.TempDir(), "keys.csv")
+	gateways.ReplaceFile(t, file, []byte("tenant,name,key\nacme,shop,mR4t9ZkQ2vX7bN1cL8sD5fG3hJ6pW0yA\n"))
+	cli.Says(t, 1, []string{"restore_revoked"}, "key", "import", file, "-c", g.Config)
+	if out, _, _ := cli.Run(t, "key", "list", "-c", g.Config); strings.Contains(out, "shop") {
+		t.Errorf("the key was imported: %s", out)
+	}
 }
 
 func TestANodeStaysUnreadyBesideNodesThatAreTooOld(t *testing.T) {
