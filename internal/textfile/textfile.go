@@ -19,6 +19,13 @@ func Read(path string) ([]byte, error) { return ReadUpTo(path, MaxBytes) }
 // ReadUpTo is [Read] for a file of at most limit bytes. Its error is a [*fs.PathError].
 func ReadUpTo(path string, limit int64) ([]byte, error) { return readFile(path, limit, ReadFrom) }
 
+// ReadASCII is [ReadUpTo] for a file of which only the ASCII matters. Other bytes are no error.
+func ReadASCII(path string, limit int64) ([]byte, error) {
+	data, err := ReadBytes(path, limit)
+	text, _ := Decode(data)
+	return text, err
+}
+
 // ReadBytes is [ReadUpTo] without decoding.
 func ReadBytes(path string, limit int64) ([]byte, error) { return readFile(path, limit, bytesFrom) }
 

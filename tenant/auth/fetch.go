@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"sluice/internal/callout"
-	"sluice/internal/textfile"
 	"sluice/internal/weburl"
 )
 
@@ -51,14 +50,7 @@ func (s *keySource) fetch(ctx context.Context) (body []byte, maxAge time.Duratio
 		}
 		defer f.Close()
 		body, err = readBounded(f)
-		if err != nil {
-			return nil, 0, err
-		}
-		body, err = textfile.Decode(body)
-		if err != nil {
-			return nil, 0, fmt.Errorf("%s: %w", u.Path, err)
-		}
-		return body, 0, nil
+		return body, 0, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()

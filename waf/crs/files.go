@@ -37,7 +37,7 @@ func readFiles(ruleFiles []string, keptRules, keptLists Files) Reading {
 	f := &fileReader{texts: Files{}, tried: map[string]bool{}, lists: map[string]List{}}
 	var budget ownBudget
 	for _, name := range ruleFiles {
-		f.read(name, keptRules)
+		f.read(name, keptRules, textfile.ReadUpTo)
 		directives, _ := seclang.Split(name, f.texts[name])
 		if budget.takeDirectives(name, len(directives)) != nil {
 			continue
@@ -53,7 +53,7 @@ func readFiles(ruleFiles []string, keptRules, keptLists Files) Reading {
 }
 
 // read reports whether the file could be read. It leaves pipes and devices alone, because they may block.
-func (f *fileReader) read(name string, kept Files) bool {
+func (f *fileReader) read(name string, kept Files, readText func(string, int64) ([]byte, error)) bool {
 	if f.tried[name] {
 		_, found := f.texts[name]
 		return found
@@ -67,7 +67,7 @@ func (f *fileReader) read(name string, kept Files) bool {
 	if err != nil || !info.Mode().IsRegular() {
 		return false
 	}
-	text, err := textfile.ReadUpTo(name, maxOwnFile)
+	text, err := readText(name, maxOwnFile)
 	if err != nil {
 		return false
 	}
@@ -77,13 +77,17 @@ func (f *fileReader) read(name string, kept Files) bool {
 
 // readNamedBy reads the file that a condition names, if any.
 func (f *fileReader) readNamedBy(link *seclang.Rule, kept Files) {
+	readText := textfile.ReadUpTo
+	hasAddresses := strings.HasPrefix(link.Op.Name, "ipMatch")
+	if hasAddresses { // others write such lists, and whatever a download has left must not keep a node from starting
+		readText = textfile.ReadASCII
+	}
 	for _, name := range placesOfFile(link) {
-		if !f.read(name, kept) {
+		if !f.read(name, kept, readText) {
 			continue
 		}
 		if link.Op.Name != "validateSchema" {
-			ofAddresses := f.lists[name].ofAddresses || strings.HasPrefix(link.Op.Name, "ipMatch")
-			f.lists[name] = List{text: f.texts[name], ofAddresses: ofAddresses}
+			f.lists[name] = List{text: f.texts[name], ofAddresses: hasAddresses || f.lists[name].ofAddresses}
 		}
 		return
 	}

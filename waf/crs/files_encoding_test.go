@@ -1,6 +1,7 @@
 package crs
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,7 +10,7 @@ import (
 
 // A rule set without the file, or with an empty list in its place, would let pass what the operator denies.
 func TestAFileInAWrongEncodingGivesNoRuleSet(t *testing.T) {
-	for _, broken := range []string{"own.conf", "addresses.txt", "words.txt"} {
+	for _, broken := range []string{"own.conf", "words.txt"} {
 		dir := t.TempDir()
 		files := map[string]string{
 			"own.conf": `SecRule REMOTE_ADDR "@ipMatchFromFile addresses.txt" "id:1,phase:1,deny"` + "\n" +
@@ -30,6 +31,30 @@ func TestAFileInAWrongEncodingGivesNoRuleSet(t *testing.T) {
 		}
 		if want := broken + ": line 2: the byte 0xFC is not UTF-8"; err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
+
+func TestAListOfAddressesLoadsWhateverElseItHas(t *testing.T) {
+	for text, want := range map[string]ListCount{
+		"# \xa9 a feed\n192.0.2.1\n":   {Entries: 1},
+		"<p>\xa9 Not found</p>\n":      {BadLines: 1, FirstBad: 1},
+		"\x1f\x8b\x08\x00\x00\x00\x03": {BadLines: 1, FirstBad: 1},
+	} {
+		dir := t.TempDir()
+		rules, list := []string{filepath.Join(dir, "own.conf")}, filepath.Join(dir, "addresses.txt")
+		rule := `SecRule REMOTE_ADDR "@ipMatchFromFile addresses.txt" "id:1,phase:1,deny"`
+		if err := errors.Join(os.WriteFile(rules[0], []byte(rule), 0o600), os.WriteFile(list, []byte(text), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		read := ReadFiles(rules, nil)
+		set, err := NewRuleSet(Profile{Paranoia: 1, Rules: rules, Files: read.Texts})
+		if err != nil {
+			t.Fatalf("%q: %v", text, err)
+		}
+		set.Close()
+		if got := read.Lists[list].Count(); got != want {
+			t.Errorf("%q has %+v, want %+v", text, got, want)
 		}
 	}
 }
