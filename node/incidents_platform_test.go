@@ -247,7 +247,7 @@ func (p *platform) run(line string) string {
 		}
 	}
 	unused := func() *cobra.Command { return &cobra.Command{Use: "unused"} }
-	root := cli.New(cli.Commands{Demo: unused(), Serve: unused(), Drain: unused(), Database: unused})
+	root := cli.New(cli.Commands{Demo: unused(), Serve: unused(), Drain: unused(), Database: unused()})
 	var out strings.Builder
 	root.SetOut(&out)
 	root.SetErr(&out)

@@ -16,10 +16,9 @@ func didYouMean(cmd *cobra.Command, word string) string {
 	if !cmd.HasSubCommands() {
 		return ""
 	}
-	// The best evidence comes first. Flags precede synonyms: for an address list, remove means --remove and not delete.
+	// The best evidence comes first.
 	candidates := [][]string{
-		subcommandWithFlag(cmd, word),
-		subcommandWithSynonym(cmd, word),
+		subcommandsFor(cmd, word),
 		commandsNamed(cmd, word),
 		misspelledSubcommand(cmd, word),
 		commandsNamed(cmd.Root(), word),
@@ -46,6 +45,18 @@ func commandsNamed(top *cobra.Command, word string) (calls []string) {
 		names := []string{cmd.Name(), cmd.Name() + "s", cmd.Parent().Name() + "-" + cmd.Name()}
 		if slices.Contains(names, word) {
 			calls = append(calls, cmd.CommandPath())
+		}
+	}
+	return calls
+}
+
+// subcommandsFor returns the calls in which word is a flag or the synonym of a verb. It may be both: remove means
+// --remove for one network of a list, and delete for the whole list.
+func subcommandsFor(cmd *cobra.Command, word string) []string {
+	calls := subcommandWithFlag(cmd, word)
+	for _, call := range subcommandWithSynonym(cmd, word) {
+		if !slices.Contains(calls, call+" --"+word) {
+			calls = append(calls, call)
 		}
 	}
 	return calls

@@ -20,7 +20,9 @@ func TestAnUnknownWordLeadsToTheCommandsThatItMayMean(t *testing.T) {
 		"cluster status":                      `"sluice status"`,
 		"key revoke k1":                       `"sluice key delete"`,
 		"ban add 192.0.2.1":                   `"sluice ban create"`,
-		"ban address-list remove a 192.0.2.1": `"sluice ban address-list set --remove"`,
+		"ban address-list remove a 192.0.2.1": `"sluice ban address-list set --remove" or "sluice ban address-list delete"`,
+		"ban address-list add a 192.0.2.1":    `"sluice ban address-list set --add"`,
+		"tier remove pro":                     `"sluice tier set --remove" or "sluice tier delete"`,
 		"tennant list":                        `"sluice tenant"`,
 		"delete acme":                         "", // too many commands end in it
 		"tenant list status":                  "", // no subcommand can stand here
