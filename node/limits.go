@@ -111,7 +111,7 @@ const (
 // Once a node has been ready, limits do not make it unready again. Other nodes would have the same problem,
 // and requests that need no quota are still served. Only a starting node waits, so that its first requests
 // are not refused because a majority or Redis is missing. It also waits as long as its key for limits
-// differs from the other nodes': it would count separately and admit every quota a second time. The same holds while a
+// differs from the other nodes': it would count separately and admit every quota a second time. And it waits while a
 // member is too old.
 func (a *app) watchLimits(ctx context.Context) error {
 	if !a.limits.Shared() {

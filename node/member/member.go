@@ -55,7 +55,7 @@ func New(
 	doc *conf.Document, store *replicated.Store, chain *upgrade.Chain, version string, log *slog.Logger,
 ) *Membership {
 	return &Membership{
-		conf: doc.Cluster, node: doc.Node, peers: &peers{self: cluster.NewID(doc.Node.Name), version: version},
+		conf: doc.Cluster, node: doc.Node, peers: &peers{self: cluster.NewID(doc.Node.Name)},
 		replicated: store, chain: chain, version: version, log: log,
 	}
 }

@@ -9,7 +9,6 @@ import (
 
 	"sluice/cluster"
 	"sluice/limiter/lease"
-	"sluice/node/upgrade"
 )
 
 // limitsTopic is the topic for the limiters' messages.
@@ -25,7 +24,6 @@ const limitsTopic = "limits"
 // message.
 type peers struct {
 	self    cluster.NodeID // the id of this process's limiter, or of the predecessor's that it continues
-	version string         // of this binary
 	current atomic.Pointer[limitsMember]
 	receive func(from lease.Member, payload []byte) // set before the first member runs
 
@@ -75,20 +73,20 @@ func (p *peers) Members() (members []lease.Member, left []uint32) {
 			left = append(left, m.ID.Stable())
 		}
 	}
-	p.members = p.limitersOf(all)
+	p.members = limitersOf(all, p.self)
 	return slices.Collect(maps.Keys(p.members)), left
 }
 
-// limitersOf returns the members that are alive or suspect, by their limiters. It leaves out those that are too old:
-// they would drop some messages without a word, so that quotas would go wrong.
-func (p *peers) limitersOf(all []cluster.Member) map[lease.Member]cluster.NodeID {
+// limitersOf returns the members that are alive or suspect, by their limiters. self is this process's limiter.
+// Members that are too old count, too: they count this node, and would wait for its vote.
+func limitersOf(all []cluster.Member, self cluster.NodeID) map[lease.Member]cluster.NodeID {
 	members := make(map[lease.Member]cluster.NodeID, len(all))
 	for _, m := range all {
 		switch {
 		case !m.Present():
 		case m.Self:
-			members[lease.Member(p.self)] = m.ID
-		case SharesLimits(m.Meta) && !upgrade.TooOld(m.Version, p.version):
+			members[lease.Member(self)] = m.ID
+		case SharesLimits(m.Meta):
 			members[replaceNonce(m.ID, m.Meta[metaNonce:])] = m.ID
 		}
 	}
@@ -111,7 +109,7 @@ func (p *peers) Send(to lease.Member, payload []byte, reliable bool) error {
 
 // Limiters returns the known limiters, for the successor's Inherit.
 func (g *Membership) Limiters() (text []byte) {
-	for limiter, m := range g.peers.limitersOf(g.Members()) {
+	for limiter, m := range limitersOf(g.Members(), g.peers.self) {
 		text = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(text, uint64(limiter)), uint64(m))
 	}
 	return text

@@ -57,8 +57,8 @@ func newerAmong(members []cluster.Member) error {
 		"this node shares no limits with it; upgrade this node, too", strings.Join(names, ", "))
 }
 
-// OlderMembers returns an error that names the members with which this node cannot share limits, because their version
-// is too old.
+// OlderMembers returns an error that names the members whose version is too old. They drop the messages that they cannot
+// read, without a word.
 func (g *Membership) OlderMembers() error {
 	var names []string
 	for _, m := range g.Members() {
@@ -69,7 +69,7 @@ func (g *Membership) OlderMembers() error {
 	if names == nil {
 		return nil
 	}
-	return fmt.Errorf("this version shares no limits with the older %s: bring all nodes to %s first",
+	return fmt.Errorf("quotas may go wrong beside the older %s: bring all nodes to %s first",
 		strings.Join(names, ", "), upgrade.OldestVersion)
 }
 

@@ -29,7 +29,8 @@ cluster: {bind: "{{.Gossip}}", join: [{{.Peers}}], secret: "{{.Secret}}", nodes:
 {{end}}
 {{.Redis}}
 auth: {api_keys: {}}
-routes: [{path: /*, respond: ok, auth: none, limit: {requests: 100000, per: 1h, by: route}}]
+limits: {partition: strict}
+routes: [{path: /*, respond: ok, auth: none, cost: 1, limit: {requests: 100000, per: 1h, by: route}}]
 `
 
 // tooOldRelease returns the binary of 0.10.0 in a long run. Other runs build only the last release, so they get a copy
@@ -93,40 +94,52 @@ func TestNoKeyIsImportedIntoAGatewayThatIsTooOld(t *testing.T) {
 
 func TestANodeStaysUnreadyBesideNodesThatAreTooOld(t *testing.T) {
 	t.Parallel()
-	t.Run("gossip", func(t *testing.T) { startBesideTooOld(t, "") })
+	t.Run("two nodes", func(t *testing.T) { startBesideTooOld(t, 2, "") })
+	t.Run("three nodes", func(t *testing.T) { startBesideTooOld(t, 3, "") })
 	t.Run("redis", func(t *testing.T) {
-		startBesideTooOld(t, fmt.Sprintf("redis: {addresses: [%q]}", redistest.Start(t).Address))
+		startBesideTooOld(t, 3, fmt.Sprintf("redis: {addresses: [%q]}", redistest.Start(t).Address))
 	})
 }
 
-func startBesideTooOld(t *testing.T, redis string) {
-	nodes := startTooOld(t, 3, redis).Nodes
-	old, current := nodes[:2], nodes[2]
+func startBesideTooOld(t *testing.T, size int, redis string) {
+	nodes := startTooOld(t, size, redis).Nodes
+	current, old := nodes[0], nodes[1:]
 	current.Stop()
 	testkit.CopyProgram(t, testkit.Sluice(t), current.Command.Path)
 	current.Launch()
-	awaitReadiness(t, current, http.StatusServiceUnavailable,
-		"gw-1 (version "+release010+"), gw-2 (version "+release010+"): bring all nodes to 0.11.0 first")
 	current.WaitOutput("the cluster has nodes that are too old", testkit.Timeout)
-	for _, g := range old {
-		awaitReadiness(t, g, http.StatusOK, "")
-		g.Client(t).Get("/").Want(http.StatusOK)
-	}
+	advice := fmt.Sprintf("gw-%d (version %s): bring all nodes to 0.11.0 first", size, release010)
 
-	// The advice works: the node becomes ready by itself.
+	// All nodes grant quotas, also while three versions run. The advice works: the node becomes ready by itself.
 	for _, g := range old {
-		awaitReadiness(t, current, http.StatusServiceUnavailable, g.Name+" (version "+release010+")")
+		awaitReadiness(t, current, http.StatusServiceUnavailable, advice)
+		awaitReadiness(t, g, http.StatusOK, "")
+		awaitQuotas(t, nodes)
 		testkit.CopyProgram(t, testkit.Released(t, testkit.LastRelease), g.Command.Path)
 		gateways.Upgrade(t, g)
 	}
 	current.AwaitReady()
 
 	// A node that is too old comes back. The running node names it, and keeps serving.
-	old[0].Stop()
-	testkit.CopyProgram(t, tooOldRelease(t), old[0].Command.Path)
-	old[0].Launch()
-	awaitReadiness(t, current, http.StatusOK, "gw-1 (version "+release010+"): bring all nodes to 0.11.0 first")
-	current.Client(t).Get("/").Want(http.StatusOK)
+	last := nodes[size-1]
+	last.Stop()
+	testkit.CopyProgram(t, tooOldRelease(t), last.Command.Path)
+	last.Launch()
+	awaitReadiness(t, current, http.StatusOK, advice)
+	last.AwaitReady()
+	awaitQuotas(t, nodes)
+}
+
+// awaitQuotas waits until each node admits a request that needs a quota.
+func awaitQuotas(t *testing.T, nodes []*testkit.Gateway) {
+	t.Helper()
+	for _, g := range nodes {
+		client := g.Client(t)
+		testkit.Await(t, g.Name+" admits a request", func() bool {
+			r, err := client.Try(http.MethodGet, "/")
+			return err == nil && r.Status == http.StatusOK && r.Header.Get("X-Ratelimit-Remaining") != ""
+		})
+	}
 }
 
 // awaitReadiness waits until /readyz returns a status, and has a text.
