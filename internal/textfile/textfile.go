@@ -3,6 +3,7 @@
 package textfile
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"io/fs"
@@ -19,10 +20,14 @@ func Read(path string) ([]byte, error) { return ReadUpTo(path, MaxBytes) }
 // ReadUpTo is [Read] for a file of at most limit bytes. Its error is a [*fs.PathError].
 func ReadUpTo(path string, limit int64) ([]byte, error) { return readFile(path, limit, ReadFrom) }
 
-// ReadASCII is [ReadUpTo] for a file of which only the ASCII matters. Other bytes are no error.
+// ReadASCII is [ReadUpTo] for a file of which only the ASCII matters. Other bytes are no error. It drops NULs, which
+// would hide every line of UTF-16 without a mark. A file of only NULs keeps them, so that it does not seem empty.
 func ReadASCII(path string, limit int64) ([]byte, error) {
 	data, err := ReadBytes(path, limit)
 	text, _ := Decode(data)
+	if rest := bytes.ReplaceAll(text, []byte{0}, nil); len(rest) > 0 {
+		text = rest
+	}
 	return text, err
 }
 

@@ -37,9 +37,11 @@ func TestAFileInAWrongEncodingGivesNoRuleSet(t *testing.T) {
 
 func TestAListOfAddressesLoadsWhateverElseItHas(t *testing.T) {
 	for text, want := range map[string]ListCount{
-		"# \xa9 a feed\n192.0.2.1\n":   {Entries: 1},
-		"<p>\xa9 Not found</p>\n":      {BadLines: 1, FirstBad: 1},
-		"\x1f\x8b\x08\x00\x00\x00\x03": {BadLines: 1, FirstBad: 1},
+		"# \xa9 a feed\n192.0.2.1\n":               {Entries: 1},
+		":\x00:\x001\x00\r\x00\n\x00#\x00\xa9\x00": {Entries: 1}, // UTF-16 without a mark
+		"\x00\x00\x00\x00":                         {BadLines: 1, FirstBad: 1},
+		"<p>\xa9 Not found</p>\n":                  {BadLines: 1, FirstBad: 1},
+		"\x1f\x8b\x08\x00\x00\x00\x03":             {BadLines: 1, FirstBad: 1},
 	} {
 		dir := t.TempDir()
 		rules, list := []string{filepath.Join(dir, "own.conf")}, filepath.Join(dir, "addresses.txt")
