@@ -376,7 +376,7 @@ func TestImportNamesWhatItReads(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, product := range [][]string{{}, {"nginx"}, {"kong"}, {"traefik"}, {strings.TrimSuffix(name, filepath.Ext(name))}} {
-			out, code := cli.Combined(t, slices.Concat([]string{"import"}, product, []string{file})...)
+			out, code := cli.Combined(t, slices.Concat([]string{"config", "import"}, product, []string{file})...)
 			if code == 0 || !strings.Contains(out, c.want) || !strings.Contains(out, "sluice config import kong FILE") {
 				t.Errorf("import %s %s: exit code %d\n%s", product, name, code, out)
 			}
