@@ -124,8 +124,8 @@ func (s *mcpScene) Disturb(t *testing.T) {
 	s.changes++
 	for _, m := range s.Nodes {
 		m.Edit(t, "hot", drill.HotLimit+s.changes)
-		for _, command := range []string{"reload", "upgrade"} {
-			if out, code := cli.Combined(t, command, "-c", m.Config); code != 0 {
+		for _, command := range [][]string{{"reload"}, {"reload", "--upgrade"}} {
+			if out, code := cli.Combined(t, append(command, "-c", m.Config)...); code != 0 {
 				t.Errorf("%s: exit %d: %s", command, code, out)
 			}
 		}
