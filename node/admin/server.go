@@ -128,7 +128,7 @@ func (s *Server) serve(pattern string, needed api.Role, h api.Handler) http.Hand
 		}
 		err := s.admit(c, needed)
 		if err == nil {
-			err = h(c)
+			err = c.Once(h)
 		}
 		if err != nil {
 			c.WriteError(err)

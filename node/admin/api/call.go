@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"net/url"
 	"strconv"
+	"strings"
 
 	"sluice/telemetry"
 	"sluice/tenant/login/session"
@@ -35,6 +36,8 @@ type Env struct {
 	// Only an API with streams needs these: see [Call.Stream] and [Call.StillAuthorized].
 	Streaming       context.Context
 	StillAuthorized func(c *Call, message string) bool
+
+	replays replays
 }
 
 // NewCall returns the call for a request that has matched the route with this pattern.
@@ -64,8 +67,10 @@ type Call struct {
 	TenantName string // the name by which the call has selected a tenant, or "" if it gave the id
 	Cache      any    // belongs to the handler, for data that it reads only once
 
-	env    *Env
-	status int
+	env       *Env
+	status    int
+	responded bool   // the handler has sent a whole response
+	sent      []byte // its body
 }
 
 // IsTrue reports whether a valid boolean parameter is true.
@@ -95,6 +100,16 @@ func (c *Call) Path(name string) string { return c.R.PathValue(name) }
 // Query returns the value of a query parameter, or "" when it is absent.
 func (c *Call) Query(name string) string { return c.R.URL.Query().Get(name) }
 
+// Prefers reports whether the header Prefer (RFC 7240) has a value.
+func (c *Call) Prefers(value string) bool {
+	for listed := range strings.SplitSeq(strings.Join(c.R.Header["Prefer"], ","), ",") {
+		if strings.EqualFold(strings.TrimSpace(listed), value) {
+			return true
+		}
+	}
+	return false
+}
+
 // OK responds with 200 and value as JSON.
 func (c *Call) OK(value any) error { return c.Respond(http.StatusOK, value) }
 
@@ -120,7 +135,7 @@ func (c *Call) Respond(status int, value any) error {
 
 // NoContent responds with 204.
 func (c *Call) NoContent() error {
-	c.status = http.StatusNoContent
+	c.status, c.responded = http.StatusNoContent, true
 	c.W.WriteHeader(http.StatusNoContent)
 	return nil
 }
@@ -132,7 +147,7 @@ func (c *Call) Text(contentType string, body []byte) error {
 
 // Send responds with a status and a body.
 func (c *Call) Send(status int, contentType string, body []byte) error {
-	c.status = status
+	c.status, c.responded, c.sent = status, true, body
 	c.noteNewTenant(status)
 	c.W.Header().Set("Content-Type", contentType)
 	c.W.WriteHeader(status)

@@ -50,9 +50,11 @@ var (
 	Absent           = errorsOf(http.StatusNotFound, "not-found", "Not found")
 	wrongMethod      = errorsOf(http.StatusMethodNotAllowed, "method-not-allowed", "Method not allowed")
 	Conflict         = errorsOf(http.StatusConflict, "conflict", "Not possible now") // the current state forbids it
+	alreadyDone      = errorsOf(http.StatusConflict, "conflict", "Already done")
 	tooMany          = errorsOf(http.StatusConflict, "too-many", "Too many")
 	PageGone         = errorsOf(http.StatusGone, "gone", "Page is gone")
 	changedMeanwhile = errorsOf(http.StatusPreconditionFailed, "changed-meanwhile", "Changed meanwhile")
+	Exists           = errorsOf(http.StatusPreconditionFailed, "changed-meanwhile", "Exists already") // for If-None-Match
 	tooLarge         = errorsOf(http.StatusRequestEntityTooLarge, "body-too-large", "Request body too large")
 	UnknownHost      = errorsOf(http.StatusMisdirectedRequest, "misdirected", "Unknown host")
 	TLSRequired      = errorsOf(http.StatusMisdirectedRequest, "misdirected", "TLS required")

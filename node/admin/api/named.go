@@ -100,7 +100,7 @@ func (c *Call) PutRevision(kind, id string) (match int64, status int, err error)
 	case err != nil && !HasStatus(err, http.StatusNotFound):
 		return 0, 0, err
 	case there && c.MustNotExist():
-		return 0, 0, stale(kind, id, now.Revision)
+		return 0, 0, Exists(fmt.Sprintf("The %s %q exists already.", kind, id))
 	case !there && (match == noIfMatch || c.MustNotExist()):
 		return store.NoRevision, http.StatusCreated, nil
 	case match == noIfMatch: // the caller may never have seen the object (RFC 6585 §3)

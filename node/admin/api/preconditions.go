@@ -42,13 +42,17 @@ func (c *Call) IfMatch() (int64, error) {
 	return revision, nil
 }
 
-// IfMatchOrAny returns the revision that a PATCH, an action or a DELETE is for, or AnyRevision.
+// IfMatchOrAny returns the revision that a PATCH, an action or a DELETE is for, or AnyRevision. With
+// If-None-Match: *, the call is for an object that is not stored yet.
 func (c *Call) IfMatchOrAny() (int64, error) {
 	match, err := c.IfMatch()
-	if match == noIfMatch {
-		match = AnyRevision
+	switch {
+	case match != noIfMatch:
+		return match, err
+	case c.MustNotExist():
+		return store.NoRevision, nil
 	}
-	return match, err
+	return AnyRevision, nil
 }
 
 // MustNotExist reports whether the caller only wants to create (If-None-Match: *, RFC 9110 §13.1.2).

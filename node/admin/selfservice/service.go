@@ -112,7 +112,7 @@ func (s *Handler) serve(pattern string, h api.Handler) http.Handler {
 		c.By = api.Operator{Name: id.Subject + " of " + id.Tenant, Method: id.Method}
 		err := s.admitCustomer(c)
 		if err == nil {
-			err = h(c)
+			err = c.Once(h)
 		}
 		if err != nil {
 			c.WriteError(errorForCustomers(err))

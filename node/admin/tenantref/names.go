@@ -110,7 +110,7 @@ func takeAsNew(c *api.Call, id, warning string) *unresolved {
 		return nil
 	}
 	saysNew := c.Pattern == putTenantCall && c.MustNotExist()
-	if prefers(c, PreferStrict) && !saysNew && c.Operation().CreatesTenants() {
+	if c.Prefers(PreferStrict) && !saysNew && c.Operation().CreatesTenants() {
 		return &unresolved{detail: warning + " " + CreateHint, ambiguous: true}
 	}
 	c.Warn(warning)

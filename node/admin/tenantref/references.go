@@ -32,22 +32,12 @@ func selectionOf(c *api.Call) selection {
 	switch {
 	case api.IsTrue(c.Query("by_name")):
 		return byName
-	case slices.Contains(urgentCalls, c.Pattern), onlyReads && prefers(c, PreferNames):
+	case slices.Contains(urgentCalls, c.Pattern), onlyReads && c.Prefers(PreferNames):
 		return byIDThenName
 	case slices.Contains(grantingCalls, c.Pattern):
 		return byID
 	}
 	return byIDIfValid
-}
-
-// prefers reports whether the header Prefer has a value.
-func prefers(c *api.Call, value string) bool {
-	for listed := range strings.SplitSeq(strings.Join(c.R.Header["Prefer"], ","), ",") {
-		if strings.EqualFold(strings.TrimSpace(listed), value) {
-			return true
-		}
-	}
-	return false
 }
 
 // CheckNewClients returns an error if a call adds an OAuth client to a tenant that it selected by name without by_name.

@@ -3,6 +3,9 @@ import { operator, presence, signedInAgain, signedOut } from "../session";
 import { createStore } from "../store";
 import { forBrowser } from "./hints";
 import type { components, paths } from "./schema";
+import { Submission } from "./submission";
+
+export { asSeen, onlyNew } from "./submission";
 
 /** A type of the OpenAPI document: Schema<"Tenant">. */
 export type Schema<Name extends keyof components["schemas"]> = components["schemas"][Name];
@@ -26,6 +29,10 @@ export class ApiError extends Error {
   /** Whether the same call may succeed later. */
   get passing(): boolean {
     return this.status === 0 || this.status === 429 || this.status >= 500;
+  }
+  /** Whether a call with onlyNew has found what it was to create. */
+  get exists(): boolean {
+    return this.status === 412 && this.title === "Exists already";
   }
 }
 
@@ -62,7 +69,7 @@ export async function send(request: Request): Promise<Response> {
  */
 export const api = createClient<paths>({
   baseUrl: location.origin,
-  fetch: async (request) => {
+  fetch: (first) => Submission.fetch(first, async (request) => {
     for (;;) {
       const who = operator.get();
       const response = await send(request.clone());
@@ -70,7 +77,7 @@ export const api = createClient<paths>({
       if (operator.get() === who) signedOut(); // otherwise there is a new session since the call was sent
       if (!operator.get()) await signedInAgain(request.signal);
     }
-  },
+  }),
 });
 
 api.use({

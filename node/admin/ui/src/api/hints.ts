@@ -4,6 +4,7 @@ const hints = [
   [/, or add --by-name \(in the API: [^)]*\)/, ""],
   [/with --revoke-made \(in the API: [^)]*\)/, "again and choose to revoke them"],
   [/sluice tenant list --all shows/, "the page Tenants shows"],
+  [/^The .* is at revision \d+ by now.*/, "Somebody has changed this since you opened it, so your change was not made. Open it again to see how it is now."],
 ] as const;
 
 /** Rewrites an error or a warning of the API for somebody who has no terminal. */

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Icon } from "./icon";
-import { toastError } from "./toast";
+import { toastError, useSubmit } from "./toast";
 
 interface ActionProps {
   children: ComponentChildren;
@@ -15,10 +15,11 @@ interface ActionProps {
 /** A button that runs an action. It is disabled while the action runs. */
 export function Action({ children, run, look, disabled, title }: ActionProps) {
   const [busy, setBusy] = useState(false);
+  const submit = useSubmit();
   const click = async () => {
     setBusy(true);
     try {
-      await run();
+      await submit(run);
     } catch (error) {
       toastError(error);
     } finally {

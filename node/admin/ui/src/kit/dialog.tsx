@@ -3,16 +3,19 @@ import { useId, useLayoutEffect, useRef } from "preact/hooks";
 import { away } from "../session";
 import { useStore } from "../store";
 import { Icon } from "./icon";
+import { dialogs, Toasts } from "./toast";
 
 interface DialogProps {
   title: string;
   /** Called when the viewer closes the dialog, by Esc or its button. The caller then stops rendering it. */
   onClose: () => void;
+  /** It shows something that cannot be shown again, such as a secret. Only a button in it closes it. */
+  keep?: boolean;
   children: ComponentChildren;
 }
 
 /** A modal dialog, open for as long as it is rendered. */
-export function Dialog({ title, onClose, children }: DialogProps) {
+export function Dialog({ title, onClose, keep = false, children }: DialogProps) {
   const box = useRef<HTMLDialogElement>(null);
   const id = useId();
   const at = useRef<HTMLElement>(undefined); // what had the focus in the dialog
@@ -24,21 +27,24 @@ export function Dialog({ title, onClose, children }: DialogProps) {
     const before = document.activeElement;
     dialog?.showModal();
     at.current?.focus();
+    dialogs.set([...dialogs.get(), id]);
     return () => {
+      dialogs.set(dialogs.get().filter((other) => other !== id));
       dialog?.close();
       if (before instanceof HTMLElement) before.focus();
     };
-  }, [shown]);
+  }, [shown, id]);
   return (
-    <dialog ref={box} aria-labelledby={id} onFocusIn={(e) => void (at.current = e.target as HTMLElement)} onCancel={(e) => {
+    <dialog ref={box} aria-labelledby={id} closedby={keep ? "none" : undefined} onFocusIn={(e) => void (at.current = e.target as HTMLElement)} onCancel={(e) => {
       e.preventDefault();
-      onClose();
+      if (!keep) onClose();
     }}>
       <header>
         <h2 id={id}>{title}</h2>
-        <button type="button" class="quiet" aria-label="Close" onClick={onClose}><Icon name="close" /></button>
+        {!keep && <button type="button" class="quiet" aria-label="Close" onClick={onClose}><Icon name="close" /></button>}
       </header>
       {children}
+      <Toasts dialog={id} />
     </dialog>
   );
 }

@@ -3,6 +3,7 @@ import { useContext, useEffect, useId, useLayoutEffect, useRef, useState } from 
 import { ApiError, type Fault } from "../api/client";
 import { Failure } from "./load";
 import { whole } from "./numbers";
+import { useSubmit } from "./toast";
 
 interface FormState {
   faults: readonly Fault[];
@@ -15,8 +16,13 @@ const Context = createContext<FormState>({ faults: [], claim: () => () => undefi
 interface FormProps {
   /** The label of the submit button: Create key. */
   submit: string;
-  /** Sends the form. Faults that the API reports are shown at their fields. */
-  onSubmit: (values: Record<string, string>) => unknown;
+  /**
+   * Sends the form, once: see Submission. Faults that the API reports are shown at their fields. A form that edits an
+   * object sends only what edited reports for the fields' names, with asSeen.
+   */
+  onSubmit: (values: Record<string, string>, edited: (...names: string[]) => boolean) => unknown;
+  /** Shows what exists, with a button to change that, after a call with onlyNew has found it. */
+  existing?: ((values: Record<string, string>) => ComponentChildren) | undefined;
   /** Gets all values after each change, for a preview. */
   onInput?: (values: Record<string, string>) => void;
   onCancel?: (() => void) | undefined;
@@ -25,9 +31,12 @@ interface FormProps {
 }
 
 /** A form. Its fields are plain inputs with names, or Field. */
-export function Form({ submit, onSubmit, onInput, onCancel, look = "main", children }: FormProps) {
+export function Form({ submit, onSubmit, existing, onInput, onCancel, look = "main", children }: FormProps) {
   const [error, setError] = useState<Error>();
   const [busy, setBusy] = useState(false);
+  const [sent, setSent] = useState<Record<string, string>>({});
+  const submitOnce = useSubmit();
+  const edited = useRef(new Set<string>());
   const claimed = useRef(new Map<string, number>());
   const form = useRef<HTMLFormElement>(null);
   const claim = useRef((pointer: string) => {
@@ -44,23 +53,30 @@ export function Form({ submit, onSubmit, onInput, onCancel, look = "main", child
 
   const send = async (event: Event) => {
     event.preventDefault();
+    event.stopPropagation(); // a question may be inside another form
     if (!form.current || busy) return;
     const values = valuesOf(form.current);
     setBusy(true);
     setError(undefined);
+    setSent(values);
     try {
-      await onSubmit(values);
+      await submitOnce(() => onSubmit(values, (...names) => names.some((name) => edited.current.has(name))));
     } catch (thrown) {
       setError(thrown instanceof Error ? thrown : new Error(String(thrown)));
     } finally {
       setBusy(false);
     }
   };
+  const input = (event: Event) => {
+    edited.current.add((event.target as HTMLInputElement).name);
+    if (form.current) onInput?.(valuesOf(form.current));
+  };
   return (
     <Context.Provider value={{ faults, claim: claim.current }}>
-      <form ref={form} onSubmit={send} onInput={(e) => onInput?.(valuesOf(e.currentTarget))}>
+      <form ref={form} onSubmit={send} onInput={input}>
         {children}
         {error && (faults.length === 0 || !faults.every(shown)) && <Failure error={error} />}
+        {error instanceof ApiError && error.exists && existing && <div class="existing">{existing(sent)}</div>}
         <div class="buttons">
           <button type="submit" class={look} disabled={busy} aria-busy={busy}>{submit}</button>
           {onCancel && <button type="button" onClick={onCancel}>Cancel</button>}

@@ -1,3 +1,4 @@
+export { Ask } from "./ask";
 export { Badge, Meter, type State } from "./badge";
 export { Action, Copy } from "./button";
 export { Chart, type Mark, type Series } from "./chart";
@@ -8,11 +9,12 @@ export { Few, Rest } from "./few";
 export { Choice, Filters, Find, searchText, TextFilter } from "./filter";
 export { Field, Form } from "./form";
 export { Icon, type IconName } from "./icon";
-export { Failure, Loaded, Skeleton, useLoad, type Load } from "./load";
+export { Failure, follow, Loaded, Skeleton, useLoad, type Load } from "./load";
 export { capital, Name } from "./name";
 export { bytes, duration, exact, percent, perSecond, short, whole } from "./numbers";
 export { Panel, Swatch } from "./panel";
 export { Sparkline, Stat } from "./stat";
+export { useOpened } from "./submit";
 export { Table, type Column, type PageQuery } from "./table";
 export { Switch, Tabs } from "./tabs";
 export { Time, useNow } from "./time";

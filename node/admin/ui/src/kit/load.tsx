@@ -1,7 +1,11 @@
 import type { ComponentChildren } from "preact";
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
 import { ApiError } from "../api/client";
+import { changes } from "../api/submission";
 import { Icon } from "./icon";
+
+/** For every: how often a page loads an object that somebody else may change. */
+export const follow = 5000;
 
 export interface Load<T> {
   /** The last response. undefined before the first. */
@@ -13,7 +17,8 @@ export interface Load<T> {
 }
 
 /**
- * Loads the data of a view, and again when deps change and every so many milliseconds. The last response is
+ * Loads the data of a view, and again when deps change and every so many milliseconds. What is loaded
+ * periodically is also loaded after each change that this page submits. The last response is
  * kept until a new one arrives. A failure that may be temporary is retried with growing delays. Nothing is
  * loaded while the page is hidden.
  *
@@ -66,6 +71,7 @@ export function useLoad<T>(load: (signal: AbortSignal) => Promise<T>, deps: read
   }, [turn, every, ...deps]);
 
   const reload = useCallback(() => setTurn((n) => n + 1), []);
+  useEffect(() => (every > 0 ? changes.subscribe(reload) : undefined), [every, reload]);
   return { ...state, reload };
 }
 

@@ -1,7 +1,10 @@
+import { useState } from "preact/hooks";
 import { responding } from "../api/client";
 import { forBrowser } from "../api/hints";
+import { Submission } from "../api/submission";
 import { createStore, useStore } from "../store";
 import { Icon } from "./icon";
+import { attempt, firstSucceeded } from "./submit";
 
 type Tone = "ok" | "warning" | "bad";
 
@@ -25,7 +28,10 @@ function show(text: string, tone: Tone, undo?: () => unknown): void {
   setTimeout(() => close(id), tone !== "ok" || undo ? 15_000 : 5000);
 }
 
-/** Reports what was done, with a button to undo it if undo is given. */
+/**
+ * Reports what was done, with a button to undo it if undo is given. undo must be the exact inverse, with the
+ * precondition that nobody has changed the result. An action without such an inverse is an Ask.
+ */
 export function toast(text: string, undo?: () => unknown): void {
   show(text, "ok", undo);
 }
@@ -41,11 +47,24 @@ export function toastWarnings(response: Response): void {
   for (const text of response.headers.get("X-Sluice-Warning")?.split(/(?<=\.), /) ?? []) show(forBrowser(text), "warning");
 }
 
+/** Returns the function that submits what a form or a button sends, so that a repeat changes nothing more. */
+export function useSubmit(): (send: () => unknown) => Promise<void> {
+  const [submission] = useState(() => new Submission());
+  return async (send) => {
+    if (await attempt(submission, send)) show(firstSucceeded, "warning");
+  };
+}
+
+/** The ids of the open dialogs, in the order in which they cover each other. */
+export const dialogs = createStore<readonly string[]>([]);
+
 const toneClass = { ok: "toast", warning: "toast warn", bad: "toast bad" };
 
-export function Toasts() {
+/** The toasts. They are in the uppermost dialog, if there is one, because it makes everything else inert. */
+export function Toasts({ dialog }: { dialog?: string }) {
   const all = useStore(toasts);
   const responds = useStore(responding);
+  if (useStore(dialogs).at(-1) !== dialog) return null;
   return (
     <div class="toasts" role="status" aria-live="polite">
       {!responds && (
@@ -56,16 +75,21 @@ export function Toasts() {
           <Icon name={t.tone} />
           <span>{t.text}</span>
           <div class="buttons">
-            {t.undo && (
-              <button type="button" onClick={() => {
-                close(t.id);
-                void Promise.resolve(t.undo?.()).catch(toastError);
-              }}>Undo</button>
-            )}
+            {t.undo && <Undo run={t.undo} onDone={() => close(t.id)} />}
             <button type="button" class="quiet" aria-label="Close" onClick={() => close(t.id)}><Icon name="close" /></button>
           </div>
         </div>
       ))}
     </div>
   );
+}
+
+function Undo({ run, onDone }: { run: () => unknown; onDone: () => void }) {
+  const submit = useSubmit();
+  const [busy, setBusy] = useState(false);
+  const undo = () => {
+    setBusy(true);
+    void submit(run).then(onDone, toastError).finally(() => setBusy(false));
+  };
+  return <button type="button" disabled={busy} aria-busy={busy} onClick={undo}>Undo</button>;
 }
