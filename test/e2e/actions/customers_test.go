@@ -1,0 +1,5 @@
+package actions
+
+var customerActions = []action{}
+
+var customerOthers = map[string][]string{}

@@ -1,0 +1,5 @@
+package actions
+
+var keyActions = []action{}
+
+var keyOthers = map[string][]string{}

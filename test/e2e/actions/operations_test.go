@@ -1,0 +1,5 @@
+package actions
+
+var operationActions = []action{}
+
+var operationOthers = map[string][]string{}

@@ -1,0 +1,5 @@
+package actions
+
+var securityActions = []action{}
+
+var securityOthers = map[string][]string{}

@@ -1,0 +1,5 @@
+package actions
+
+var tierActions = []action{}
+
+var tierOthers = map[string][]string{}
