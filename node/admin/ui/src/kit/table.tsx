@@ -30,6 +30,8 @@ interface TableProps<Row> {
   /** What the rows are: tenants. Also the name of the exported file. */
   name: string;
   columns: readonly Column<Row>[];
+  /** Columns that only the CSV has, each with its title. They follow the others. */
+  more?: readonly (readonly [string, (row: Row) => Cell])[];
   load: (page: PageQuery, signal: AbortSignal) => Promise<{ items: Row[]; next?: string | undefined }>;
   /** Filters that load uses. A change leads back to the first page. */
   deps: readonly unknown[];
@@ -48,7 +50,7 @@ interface TableProps<Row> {
 const exported = 100_000;
 
 /** A table that the API sorts, filters and pages. Order and page are in the address. */
-export function Table<Row>({ name, columns, load, deps, id, empty, order, every = 0, prefix = "", limit = 50 }: TableProps<Row>) {
+export function Table<Row>({ name, columns, more = [], load, deps, id, empty, order, every = 0, prefix = "", limit = 50 }: TableProps<Row>) {
   const [query, setQuery] = useQuery();
   const sort = query[`${prefix}sort`] ?? order;
   const after = query[`${prefix}after`];
@@ -74,7 +76,7 @@ export function Table<Row>({ name, columns, load, deps, id, empty, order, every 
     setQuery({ [`${prefix}sort`]: sort === first ? (column.number ? up : `-${up}`) : first, [`${prefix}after`]: undefined });
   };
   const save = async () => {
-    const kept = columns.filter((c) => c.text);
+    const kept = [...columns.filter((c) => c.text), ...more.map(([title, text]) => ({ title, text }))];
     const lines: Cell[][] = [kept.map((c) => c.title)];
     let next: string | undefined;
     do {
