@@ -133,8 +133,7 @@ func printOwnTerms(w io.Writer, t *store.Tenant) {
 		printField(w, "limit "+name, strings.Join(parts, ", "))
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.LimitRaises)) {
-		raise := t.LimitRaises[name]
-		printField(w, "raised "+name, "to "+raiseText(raise)+": "+raise.Reason)
+		printField(w, "raised "+name, "to "+raiseDetails(t.LimitRaises[name]))
 	}
 	if t.BillingDay != 0 {
 		printField(w, "billing day", fmt.Sprint(t.BillingDay))

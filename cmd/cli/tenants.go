@@ -190,6 +190,11 @@ func raiseText(r store.Raise) string {
 	return limitText(&r.Limit) + " for " + roundedDuration(time.Until(r.Until))
 }
 
+// raiseDetails is raiseText with the exact end, since a date alone means the start of that day, and the reason.
+func raiseDetails(r store.Raise) string {
+	return raiseText(r) + ", until " + r.Until.UTC().Format("2006-01-02 15:04 MST") + ": " + r.Reason
+}
+
 // isRaised reports whether the tenant has a raised limit now.
 func isRaised(t *store.Tenant) bool { return t.Raise != nil && t.Raise.Until.After(time.Now()) }
 
@@ -209,10 +214,10 @@ func printTenant(w io.Writer, t *store.Tenant) {
 		printField(w, "limit", limitText(t.Limit))
 	}
 	if isRaised(t) {
-		printField(w, "raised to", raiseText(*t.Raise)+": "+t.Raise.Reason)
+		printField(w, "raised to", raiseDetails(*t.Raise))
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.RouteRaises)) {
-		printField(w, "raised on", name+" to "+raiseText(t.RouteRaises[name])+": "+t.RouteRaises[name].Reason)
+		printField(w, "raised on", name+" to "+raiseDetails(t.RouteRaises[name]))
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.Routes)) {
 		printField(w, "limit of "+name, limitText(new(t.Routes[name])))
