@@ -67,6 +67,7 @@ func (a *app) newAdminGroups(names *tenantref.Resolver) ([]api.Group, selfservic
 		InForce: a.inForce, Store: db, CheckLimit: checkLimit, RouteNames: a.gateway.Routes,
 		OfClient: a.gateway.TenantsOfClient, Plan: a.gateway.Plan, Hits: a.hits.Report, NameOf: a.tenancy.NameOf,
 		KnownTenants: a.tenancy.Known, Facts: a.tenancy.Facts, TierOf: names.TierOf, Bypasses: a.bypasses, Bans: a.bans,
+		Limits: a.cluster.Usage,
 	}
 	keys := &keyapi.Group{
 		InForce: a.inForce, Store: db, CheckLimit: checkLimit, RouteNames: a.gateway.Routes, Facts: a.tenancy.Facts,

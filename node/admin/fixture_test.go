@@ -96,6 +96,7 @@ func newFixture(t testing.TB, db *store.Store) *fixture {
 		Bypasses: tenantapi.NewBypasses(entries, log), OfClient: func(string) []string { return nil },
 		Hits:   func(context.Context, hits.Query) *hits.Report { return hits.Sum(nil) },
 		NameOf: func(id string) string { return tenancy.Facts(id, "").TokenName },
+		Limits: cluster.Usage,
 	}
 	keys := &keyapi.Group{
 		InForce: inForce, Store: db, CheckLimit: checkLimit, RouteNames: gateway.Routes, Facts: tenancy.Facts,

@@ -121,8 +121,8 @@ func TestOnAMonthlyTierARaiseNeverLowersAndAnHourlyLimitWarns(t *testing.T) {
 	for _, c := range []struct{ method, path, body, says, warns string }{
 		{"POST", "acme/raise", `{"limit": {"requests": 2000}, "for": "1h", "reason": "x"}`, `"requests": 10000`, "never lowers"},
 		{"POST", "acme/raise", `{"limit": {"requests": 5, "per": "1h"}, "for": "1h", "reason": "x"}`, `"per": "month"`, "never lowers"},
-		{"POST", "acme/raise", `{"limit": {"requests": 2000, "per": "1h"}, "for": "1h", "reason": "x"}`, `"requests": 2000`, ""},
-		{"POST", "acme/raise", `{"limit": {"requests": 20000}, "for": "1h", "reason": "x"}`, `"requests": 20000`, ""},
+		{"POST", "acme/raise", `{"limit": {"requests": 2000, "per": "1h"}, "for": "1h", "reason": "x"}`, `"requests": 2000`, "This replaces"},
+		{"POST", "acme/raise", `{"limit": {"requests": 20000}, "for": "1h", "reason": "x"}`, `"requests": 20000`, "This replaces"},
 		{"PUT", "beta", `{"tier": "monthly", "limit": {"requests": 7}}`, `"requests": 7`, "so it is hourly"},
 		{"PUT", "gamma", `{"tier": "monthly", "limit": {"requests": 7, "per": "1h"}}`, `"requests": 7`, ""},
 		{"PUT", "zeta", `{"tier": "premium", "limit": {"requests": 7}}`, `"requests": 7`, ""},

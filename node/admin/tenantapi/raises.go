@@ -3,6 +3,7 @@ package tenantapi
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"time"
 
 	"sluice/internal/clock"
@@ -21,13 +22,66 @@ type RaiseBody struct {
 	Until                    *time.Time
 }
 
+// PreferMustRaise is the value of the header Prefer with which a raise fails unless it gives more than the present limit.
+const PreferMustRaise = "must-raise"
+
 // KeyRaise returns an API key with the raise of its limit that the body asks for.
 func (g *Group) KeyRaise(c *api.Call, b *RaiseBody, k store.Key) (store.Key, error) {
 	raise, check := g.raiseIn(b)
 	raise.Kind = plan.OfKey
-	k, warnings, err := plan.RaiseKey(k, raise, check)
+	present := plan.Input{Catalog: new(plan.Catalog), Now: time.Now()}.KeyLimit(new(plan.NewKey(&k, 0)))
+	raised, warnings, err := plan.RaiseKey(k, raise, func(of *plan.Limit, l store.Limit) error {
+		return cmp.Or(check(of, l), checkGivesMore(c, store.KindKey, &present, raise, l))
+	})
 	c.Warn(warnings...)
-	return k, err
+	if err == nil && k.Raise != nil {
+		warnOfReplacedRaise(c, *k.Raise)
+	}
+	return raised, err
+}
+
+// checkGivesMore returns an error if the call has [PreferMustRaise], and its raise to a size does not raise l. kind is
+// that of the object in the call's path.
+func checkGivesMore(c *api.Call, kind string, l *plan.Limit, raise plan.Override, size store.Limit) error {
+	raise.Limit = size
+	part := l.Shortfall(raise)
+	if part == "" || !c.Prefers(PreferMustRaise) {
+		return nil
+	}
+	// A caller who has not seen the present limit must learn that first. It may come from the caller's first attempt.
+	if match, _ := c.IfMatchOrAny(); match != api.AnyRevision { // the handler has reported an error
+		if err := c.CheckRevision(kind, c.Path("id"), match); err != nil {
+			return err
+		}
+	}
+	if part != plan.SizePart {
+		return api.BadMember("#/limit/"+string(part), "Must not be lower than it is now.")
+	}
+	at := "#/limit/requests"
+	if size.Budget != 0 {
+		at = "#/limit/budget"
+	}
+	return api.BadMember(at,
+		"Must allow more than the present "+plan.SizeText(l.Present)+". It is the new limit, not an addition.")
+}
+
+// warnOfReplacedRaise says which raise a new one has replaced. A form has shown that before.
+func warnOfReplacedRaise(c *api.Call, was store.Raise) {
+	if was.Until.After(time.Now()) && !c.Prefers(PreferMustRaise) {
+		c.Warn(fmt.Sprintf("This replaces the raise to %s until %s, with the reason %+q.",
+			plan.SizeText(was.Limit), was.Until.UTC().Format("2006-01-02 15:04 MST"), was.Reason))
+	}
+}
+
+// storedRaise returns the tenant's raise in whose place a new one is stored, or the zero value.
+func storedRaise(t *store.Tenant, b *RaiseBody) store.Raise {
+	switch {
+	case b.Name != "":
+		return t.LimitRaises[b.Name]
+	case b.Route != "":
+		return t.RouteRaises[b.Route]
+	}
+	return *cmp.Or(t.Raise, new(store.Raise))
 }
 
 // raiseIn returns the raise in a body, and the function with which package plan checks it.
@@ -78,12 +132,17 @@ func (g *Group) raiseTenant(c *api.Call, id string, body RaiseBody) error {
 			return err
 		}
 		raise, check := g.raiseIn(&body)
-		raised, warnings, err := plan.Raise(in, *t, raise, check)
+		raised, warnings, err := plan.Raise(in, *t, raise, func(of *plan.Limit, l store.Limit) error {
+			return cmp.Or(check(of, l), checkGivesMore(c, store.KindTenant, of, raise, l))
+		})
 		if errors.Is(err, plan.ErrNoLimit) {
 			return g.nothingToRaise(in.Tier, &body)
 		}
-		*t = raised
 		c.Warn(warnings...)
+		if err == nil {
+			warnOfReplacedRaise(c, storedRaise(t, &body))
+		}
+		*t = raised
 		return err
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"sluice/conf"
 	"sluice/node/admin/api"
 	"sluice/node/admin/tenantref"
+	"sluice/node/admin/usageapi"
 	"sluice/tenant/hits"
 	"sluice/tenant/plan"
 	"sluice/tenant/preview"
@@ -31,6 +32,7 @@ type Group struct {
 	NameOf       func(id string) string                  // "" if the tenant has no name
 	TierOf       func(c *api.Call, tenant string) string // the tier in a tenant's credentials
 	Hits         func(context.Context, hits.Query) *hits.Report
+	Limits       func(ctx context.Context, tenant, tier string) []usageapi.Usage
 	Bypasses     api.Temporary[Bypass]
 	Bans         *bans.Registry // only read, to warn of the ban exceptions of a deleted tenant
 
@@ -115,6 +117,10 @@ func dropEndedRaises(t *store.Tenant) {
 	maps.DeleteFunc(t.LimitRaises, hasEnded)
 }
 
+// PreferNewTenant is the value of the header Prefer with which PUT fails for a tenant that has no settings, but is known
+// by its requests, keys or domains.
+const PreferNewTenant = "new-tenant"
+
 func (g *Group) putTenant(c *api.Call, id string) error {
 	var body store.Tenant
 	if err := api.DecodeAndCheck(c, &body, g.tenantCheck(c)); err != nil {
@@ -123,6 +129,9 @@ func (g *Group) putTenant(c *api.Call, id string) error {
 	match, status, err := c.PutRevision(store.KindTenant, id)
 	if err != nil {
 		return err
+	}
+	if c.Prefers(PreferNewTenant) && c.NewTenant != id && !api.IsTrue(c.Query("create")) {
+		return api.Exists(fmt.Sprintf("The tenant %q exists already.", id))
 	}
 	if err := g.warnOfLimits(c, id, &body); err != nil {
 		return err
@@ -191,6 +200,9 @@ func (g *Group) writeTenant(c *api.Call, id string, match int64, status int, t *
 		}
 		t.ID = id
 		dropEndedRaises(t)
+		if api.IsTrue(c.Query("effects")) {
+			return g.respondWithEffects(c, t)
+		}
 		return c.OK(t)
 	}
 	return tenants.Write(c, id, match, status, store.Body(*t))
@@ -261,7 +273,13 @@ func (g *Group) deleteTenant(c *api.Call, id string, match int64) error {
 }
 
 func (g *Group) suspendTenant(c *api.Call, id string, body struct{ Reason string }) error {
-	return g.updateTenant(c, id, func(t *store.Tenant) error { t.Suspended = body.Reason; return nil })
+	return g.updateTenant(c, id, func(t *store.Tenant) error {
+		if t.Suspended != "" && t.Suspended != body.Reason {
+			c.Warn(fmt.Sprintf("The tenant was suspended already. This replaces the reason %+q.", t.Suspended))
+		}
+		t.Suspended = body.Reason
+		return nil
+	})
 }
 
 func (g *Group) resumeTenant(c *api.Call, id string) error {

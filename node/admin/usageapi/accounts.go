@@ -163,6 +163,8 @@ func (g *Group) addCredit(c *api.Call, tenant string, body creditBody) error {
 	return g.changeAccount(c, tenant, http.StatusCreated, func(b *account.Books, _ store.Entry) (bool, error) {
 		repeated, err := b.Repeats(account.Grant, body.ID, body.Limit, body.Amount)
 		switch {
+		case repeated && c.MustNotExist():
+			return false, api.Exists(fmt.Sprintf("The credit %q exists already. Nothing was added.", body.ID))
 		case repeated && err == nil:
 			warnIfEnded(c, b.Ended(body.ID))
 			return false, nil

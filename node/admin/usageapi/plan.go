@@ -19,6 +19,8 @@ type Limit struct {
 	By      string `json:"by,omitempty"`     // only of a side limit
 	Mode    string `json:"mode,omitempty"`   // likewise
 
+	KeyRevision int64 `json:"key_revision,omitempty"`
+
 	Present store.Limit `json:"present"`
 	Usual   store.Limit `json:"usual"`
 	Source  plan.Source `json:"source"`
@@ -77,19 +79,21 @@ func (g *Group) addLimits(c *api.Call, response *TenantLimits, in plan.Input) {
 		}
 		resolved := in.KeyLimit(new(plan.NewKey(&k, o.UpdatedMS)))
 		l := limitOf(in, &resolved, 0)
-		l.Name, l.KeyName = plan.KeyName+":"+k.ID, k.Name
+		l.Name, l.KeyName, l.KeyRevision = plan.KeyName+":"+k.ID, k.Name, o.Revision
 		response.Limits = append(response.Limits, l)
 	}
 }
 
+// Shown returns the size of a limit as the API shows it: always with its window.
+func Shown(size store.Limit) store.Limit {
+	size.Per = plan.Window(size)
+	return plan.Tidy(size)
+}
+
 func limitOf(in plan.Input, l *plan.Limit, used int64) Limit {
-	shown := func(size store.Limit) store.Limit {
-		size.Per = plan.Window(size)
-		return plan.Tidy(size)
-	}
 	out := Limit{
 		Name: l.Name, Unit: l.Unit.Name, Budget: l.HasBudget(),
-		Present: shown(l.Present), Usual: shown(l.Usual), Source: l.Source, Offers: in.Offers(l, used),
+		Present: Shown(l.Present), Usual: Shown(l.Usual), Source: l.Source, Offers: in.Offers(l, used),
 	}
 	if l.IsPerUser() {
 		out.By = l.By

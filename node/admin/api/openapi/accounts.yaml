@@ -33,7 +33,7 @@ paths:
   /api/v1/tenants/{id}/credits:
     post:
       summary: Give a tenant an amount that it can use once, when a limit is used up
-      description: Credits are used before overage, the first to expire first. A call that is repeated with the same id or Idempotency-Key adds nothing, and returns 200, also after the credit has ended.
+      description: "Credits are used before overage, the first to expire first. A call that is repeated with the same id or Idempotency-Key adds nothing, and returns 200, also after the credit has ended. With If-None-Match: *, it returns 412."
       x-role: operator
       tags: [accounts]
       parameters:

@@ -108,6 +108,7 @@ paths:
         - *id
         - {$ref: "#/components/parameters/ifMatch"}
         - *dry
+        - &effects {name: effects, in: query, description: "true, with dry_run: the response also has the limits that would change.", schema: {type: boolean}}
       requestBody:
         required: true
         content:
@@ -155,9 +156,10 @@ paths:
   /api/v1/tenants/{id}/raise:
     post:
       summary: Give a tenant another limit for a while
+      description: "It replaces an earlier raise of that limit. With Prefer: must-raise, a raise that gives no more than the present limit gets 422."
       x-role: operator
       tags: [tenants]
-      parameters: [*id, {$ref: "#/components/parameters/ifMatch"}]
+      parameters: [*id, {$ref: "#/components/parameters/ifMatch"}, *dry, *effects]
       requestBody:
         required: true
         content:
@@ -206,6 +208,7 @@ components:
       properties:
         name: {type: string, description: "As in RateLimit-Policy. That of an API key is key: and the key's id."}
         key_name: {type: string}
+        key_revision: {type: integer, description: The revision of that API key.}
         by: {enum: [subject], description: "Only in side_limits: it counts each user and each API key."}
         mode: {enum: [shadow], description: "Only in side_limits: it rejects nothing."}
         unit: {type: string, description: "What it counts; absent: requests."}
@@ -232,6 +235,20 @@ components:
             quota: {$ref: "#/components/schemas/LimitSize"}
             burst: {$ref: "#/components/schemas/LimitSize"}
             concurrent: {$ref: "#/components/schemas/LimitSize"}
+    LimitEffect:
+      type: object
+      description: A limit as it would be after a change of its tenant.
+      required: [name, present, usual]
+      additionalProperties: false
+      properties:
+        name: {type: string, description: As in RateLimit-Policy.}
+        by: {enum: [subject], description: It counts each user and each API key.}
+        unit: {type: string, description: "What it counts; absent: requests."}
+        present: {$ref: "#/components/schemas/LimitSize"}
+        usual: {$ref: "#/components/schemas/LimitSize"}
+        raised_until: {type: string, format: date-time, description: The end of the raise that sets the present size.}
+        used: {type: number, description: "In its unit. Absent: no count of the tenant has that window."}
+        rejects: {type: boolean, description: "It would be used up, with no credit, overage or bypass to serve the tenant."}
     RaiseKind:
       enum: [quota, name, route, key]
       description: "How a raise names its limit. quota: by its window (the tenant's raise). name and route: by these members (limit_raises and route_raises). key: it is the raise of an API key."
@@ -381,6 +398,7 @@ components:
       additionalProperties: false
       properties:
         <<: *settings
+        effects: {type: array, description: Only with the parameter effects., items: {$ref: "#/components/schemas/LimitEffect"}}
         routes:
           type: object
           description: "Limits by the name of the route, which replace the route's own."
