@@ -95,6 +95,7 @@ func (d *desk) raiseWhatRejects(t *testing.T) {
 	d.await(t, 200, "/export", acme)
 	d.Accessible()
 	d.Click("End raise")
+	d.Click("End now")
 	d.await(t, 429, "/export", acme)
 }
 

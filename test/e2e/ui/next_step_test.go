@@ -42,10 +42,9 @@ func TestUIOffersTheNextStep(t *testing.T) {
 	p.Fill("Requests", "10")
 	p.Fill("Reason", "A mistake")
 	p.Click("Raise")
-	p.Sees("A raise never lowers a limit") // a warning of the API
-	browser.Picture(t, p, "request-warning")
-	p.Click("End raise")
-	p.Sees("The limit is now 20 per hour.")
+	p.Sees("“Requests” must allow more than the present 20 per 1h.")
+	browser.Picture(t, p, "request-refused")
+	p.Click("Cancel")
 	p.Click("Raise limit…") // proposes twice the quota
 	p.Fill("Reason", "Import of orders")
 	browser.Picture(t, p, "request-raise")

@@ -75,3 +75,16 @@ func TestUIRaisesTheLimitThatRejects(t *testing.T) {
 	}
 	browser.Picture(t, p, "tenant-raised")
 }
+
+func TestUINamesTheBurstThatRejects(t *testing.T) {
+	t.Parallel()
+	u := startUIWith(t, strings.Replace(uiConfig, "premium: {", "slow: {requests: 1000, per: 1h, burst: {rate: 1/h, size: 1}}\n  premium: {", 1))
+	u.command(t, "tenant set org_a --tier slow")
+	testkit.Await(t, "the burst rejects", func() bool { return u.getAs(t, "a", "/api").Status == http.StatusTooManyRequests })
+	p := u.open(t, "/ui/tenants/org_a")
+	p.Sees("1 rejected by the burst rate of the quota")
+	p.Click("Raise the burst rate of the quota")
+	p.Fill("Reason", "launch day")
+	p.Click("Raise")
+	p.Sees("Limit raised", "raised to a burst rate of 2/h")
+}

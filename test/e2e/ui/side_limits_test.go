@@ -160,6 +160,7 @@ func TestUINamesAndFreesAUserWhoHitsTheLimit(t *testing.T) {
 	p.Sees("The limit is now raised to 40 per hour")
 	wantPolicy(`"user";q=40;w=3600, `)
 	p.Click("End raise")
+	p.Click("End now")
 	p.Sees("The limit is now 20 per hour")
 
 	visit(p, "/ui/tenants/acme")

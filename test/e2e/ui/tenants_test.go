@@ -27,6 +27,9 @@ func TestUIChangesATenant(t *testing.T) {
 	// another host.
 	const odd = `<img src=//example.com/x onerror=alert(1)>`
 	p.Click("New tenant")
+	p.Fill("ID", "acme") // it has no settings, but sends requests
+	p.Click("Create")
+	p.Sees("exists already", "View or change this tenant")
 	p.Fill("ID", "globex")
 	p.Fill("Name", odd)
 	p.Click("Create")
@@ -59,6 +62,22 @@ func TestUIChangesATenant(t *testing.T) {
 	p.Click("Raise")
 	p.Sees("2,000 per hour", "Import of orders")
 	u.answers(t, acme, served)
+
+	// The raise covers a lower quota. What is typed stays while the page follows another operator's change.
+	p.Click("Change limits")
+	p.Fill("Requests", "4")
+	p.Sees("The quota will be 2,000 per hour while it is raised", "and then 4 per hour")
+	p.Gone("will be rejected")
+	browser.Picture(t, p, "tenant-preview")
+	u.command(t, "tenant set acme --notes Late")
+	p.Sees("Late", "and then 4 per hour")
+	p.Click("Save")
+	p.Sees("Somebody has changed this since you opened it")
+	p.Click("Cancel")
+	p.Click("Change limits")
+	p.Fill("Requests", "4")
+	p.Click("Save")
+	p.Gone("while it is raised")
 
 	// The session ends while a form is filled in. After the next sign-in, the form is sent.
 	p.Click("Suspend")

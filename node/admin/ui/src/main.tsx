@@ -1,5 +1,6 @@
 import { render } from "preact";
 import { api } from "./api/client";
+import { isChange } from "./api/submission";
 import { App } from "./app";
 import { toastWarnings } from "./kit/toast";
 import "./styles/tokens.css";
@@ -9,7 +10,7 @@ import "./styles/kit.css";
 
 api.use({
   onResponse: ({ request, response }) => {
-    if (response.ok && request.method !== "GET") toastWarnings(response);
+    if (response.ok && isChange(request)) toastWarnings(response);
   },
 });
 

@@ -85,7 +85,7 @@ api.use({
     for (const [name, value] of presence()) request.headers.set(name, value);
     // A filter or an address may have a tenant's name. A change fails when its id is new and may be a mistake.
     const reads = request.method === "GET" || schemaPath === "/api/v1/keys:search";
-    request.headers.set("Prefer", reads ? "tenant-names" : "handling=strict");
+    request.headers.append("Prefer", reads ? "tenant-names" : "handling=strict");
   },
   onResponse: async ({ response }) => {
     if (response.ok) return;

@@ -24,7 +24,7 @@ interface FormProps {
   /** Shows what exists, with a button to change that, after a call with onlyNew has found it. */
   existing?: ((values: Record<string, string>) => ComponentChildren) | undefined;
   /** Gets all values after each change, for a preview. */
-  onInput?: (values: Record<string, string>) => void;
+  onInput?: (values: Record<string, string>, edited: (...names: string[]) => boolean) => void;
   onCancel?: (() => void) | undefined;
   look?: "main" | "danger";
   children: ComponentChildren;
@@ -51,6 +51,7 @@ export function Form({ submit, onSubmit, existing, onInput, onCancel, look = "ma
     if (error) form.current?.querySelector<HTMLElement>("[aria-invalid=true]")?.focus();
   }, [error]);
 
+  const wasEdited = (...names: string[]) => names.some((name) => edited.current.has(name));
   const send = async (event: Event) => {
     event.preventDefault();
     event.stopPropagation(); // a question may be inside another form
@@ -60,7 +61,7 @@ export function Form({ submit, onSubmit, existing, onInput, onCancel, look = "ma
     setError(undefined);
     setSent(values);
     try {
-      await submitOnce(() => onSubmit(values, (...names) => names.some((name) => edited.current.has(name))));
+      await submitOnce(() => onSubmit(values, wasEdited));
     } catch (thrown) {
       setError(thrown instanceof Error ? thrown : new Error(String(thrown)));
     } finally {
@@ -69,7 +70,7 @@ export function Form({ submit, onSubmit, existing, onInput, onCancel, look = "ma
   };
   const input = (event: Event) => {
     edited.current.add((event.target as HTMLInputElement).name);
-    if (form.current) onInput?.(valuesOf(form.current));
+    if (form.current) onInput?.(valuesOf(form.current), wasEdited);
   };
   return (
     <Context.Provider value={{ faults, claim: claim.current }}>

@@ -1,11 +1,12 @@
 import { useState } from "preact/hooks";
 import { useHref } from "../../address";
 import type { Schema } from "../../api/client";
-import { Action, Loaded, Time, toast, useLoad } from "../../kit";
+import { Loaded, Time } from "../../kit";
 import { may } from "../../session";
 import { useTenantName } from "../tenants/name";
-import { endRaise, enforcedLimits, fetchUsage, limitBehind, offerFor, presentWords, RaiseLimit, titleOf, type Cause, type Raised } from "../tenants/raise";
+import { causeTitle, EndRaise, enforcedLimits, limitBehind, offerFor, presentWords, RaiseLimit, type Cause } from "../tenants/raise";
 import { causeOf, pastWords } from "../tenants/rejections";
+import { useSettings, useUsage } from "../tenants/settings";
 import type { Line } from "./line";
 import { Offer } from "./offer";
 
@@ -28,16 +29,16 @@ function InConfiguration({ cause, line: { route } }: { cause: Cause; line: Line 
   );
 }
 
-const parts: Record<string, string> = { burst: "the burst rate of ", concurrent: "the concurrency of " };
-
 function Raise({ tenant, cause, line }: { tenant: string; cause: Cause; line: Line }) {
   const href = useHref();
   const name = useTenantName(tenant);
   const [raising, setRaising] = useState(false);
-  const state = useLoad((signal) => fetchUsage(tenant, signal), [tenant]);
-  const end = (raised: Raised) => endRaise(tenant, raised).then(state.reload);
+  const stored = useSettings(tenant);
+  const settings = stored.data;
+  const state = useUsage(tenant, settings);
+  const mayChange = may("operator") && settings !== undefined;
   return (
-    <Loaded of={state} lines={2}>
+    <Loaded of={{ ...state, data: stored.data ?? stored.error ? state.data : undefined }} lines={2}>
       {(usage) => {
         const limit = limitBehind(cause, enforcedLimits(usage));
         if (!limit && usage.side_limits?.some((l) => l.name === cause.id)) {
@@ -48,19 +49,12 @@ function Raise({ tenant, cause, line }: { tenant: string; cause: Cause; line: Li
         const now = raise ? <>The limit is now raised to {presentWords(limit)} until <Time at={raise.until} as="minute" />.</> : `The limit is now ${presentWords(limit)}.`;
         return (
           <>
-            <Offer text={<>{limit.by && (line.key_id ? "One API key of " : "One user of ")}<bdi>{name}</bdi> exceeded {parts[cause.part]}{titleOf(limit)}. {pastWords(line)} {now}{limit.by && " Other users have their own counts."}</>}>
-              {may("operator") && offerFor(cause, limit) && <button type="button" class={raise ? undefined : "main"} onClick={() => setRaising(true)}>Raise limit…</button>}
-              {may("operator") && raise && <Action run={() => end({ kind: raise.kind, name: limit.name })}>End raise</Action>}
+            <Offer text={<>{limit.by && (line.key_id ? "One API key of " : "One user of ")}<bdi>{name}</bdi> exceeded {causeTitle(cause, limit)}. {pastWords(line)} {now}{limit.by && " Other users have their own counts."}</>}>
+              {mayChange && offerFor(cause, limit) && <button type="button" class={raise ? undefined : "main"} onClick={() => setRaising(true)}>Raise limit…</button>}
+              {mayChange && raise && <EndRaise id={tenant} tenant={settings} limit={limit} />}
               <a href={href("/tenants", tenant)}>View tenant</a>
             </Offer>
-            {raising && (
-              <RaiseLimit tenant={tenant} usage={usage} causes={[cause]} onClose={() => setRaising(false)}
-                onDone={(raised) => {
-                  setRaising(false);
-                  toast(`Limit raised for ${name}`, () => end(raised));
-                  state.reload();
-                }} />
-            )}
+            {raising && settings && <RaiseLimit id={tenant} tenant={settings} usage={usage} causes={[cause]} onClose={() => setRaising(false)} />}
           </>
         );
       }}

@@ -1,12 +1,12 @@
 import { useState } from "preact/hooks";
 import { useHref } from "../../address";
-import { api, ok, type Schema } from "../../api/client";
-import { Action, Loaded, toast, useLoad } from "../../kit";
+import type { Schema } from "../../api/client";
+import { Loaded } from "../../kit";
 import { may } from "../../session";
 import { BanDialog } from "../security/ban";
 import { FalseAlarm } from "../security/false-alarm";
-import { useTenantName } from "../tenants/name";
-import { fetchTenant } from "../tenants/tenant";
+import { Resume } from "../tenants/change";
+import { useSettings } from "../tenants/settings";
 import { Banned, isBanned } from "./banned";
 import { Limited } from "./limited";
 import { identitiesOf, type Line } from "./line";
@@ -27,18 +27,12 @@ export function NextStep({ x, line }: { x: Schema<"Explanation">; line: Line }) 
 
 function Suspended({ tenant }: { tenant: string }) {
   const href = useHref();
-  const load = useLoad((signal) => fetchTenant(tenant, signal), [tenant]);
-  const name = useTenantName(tenant);
-  const resume = async () => {
-    await ok(api.POST("/api/v1/tenants/{id}/resume", { params: { path: { id: tenant } } }));
-    toast(`${name} resumed`);
-    load.reload();
-  };
+  const load = useSettings(tenant);
   return (
     <Loaded of={load} lines={2}>
-      {({ data: { suspended } }) => (
-        <Offer text={suspended ? <>The tenant is suspended. Reason: <bdi>{suspended}</bdi></> : "The tenant is no longer suspended."}>
-          {suspended && may("operator") && <Action look="main" run={resume}>Resume tenant</Action>}
+      {(settings) => (
+        <Offer text={settings.suspended ? <>The tenant is suspended. Reason: <bdi>{settings.suspended}</bdi></> : "The tenant is no longer suspended."}>
+          {settings.suspended && may("operator") && <Resume id={tenant} tenant={settings} label="Resume tenant" />}
           <a href={href("/tenants", tenant)}>View tenant</a>
         </Offer>
       )}

@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
-import { api, ok } from "../../api/client";
-import { Dialog, Field, Form } from "../../kit";
-import { amountIn, windowWords } from "../tiers/limit";
-import { amount, routeOf, titleOf, type Usage } from "./amounts";
+import { api, ok, onlyNew, type Schema } from "../../api/client";
+import { Dialog, exact, Field, Form, Time } from "../../kit";
+import { windowWords } from "../tiers/limit";
+import { amount, amountOf, routeOf, titleOf, type Usage } from "./amounts";
 
 interface BookingProps {
   id: string;
@@ -25,6 +25,11 @@ function obviousLimit(items: readonly Usage[]): string {
 function optionOf(u: Usage): [string, string] {
   const size = `${amount(u.limit, u)} per ${windowWords(u.per ?? u.window)}`;
   return [u.policy, `${titleOf(u.policy)}: ${size}${isUsedUp(u) ? " (used up)" : ""}`];
+}
+
+/** The amount that was typed into BookingFields. */
+function typedAmount(v: Record<string, string>, items: readonly Usage[]): number {
+  return amountOf(v.amount ?? "", items.find((u) => u.policy === v.limit));
 }
 
 /** The choice of a limit. With amountHelp, a field for an amount in the limit's unit follows. */
@@ -63,17 +68,21 @@ export function ResetUsage({ id, name, items, onClose, onDone }: BookingProps) {
 }
 
 /** Gives a tenant a credit. */
-export function AddCredit({ id, name, items, limit, onClose, onDone }: BookingProps & { limit: string | undefined }) {
+export function AddCredit({ id, name, items, limit, ledger, onClose, onDone }: BookingProps & { limit: string | undefined; ledger: readonly Schema<"LedgerEntry">[] }) {
   const guess = obviousLimit(items);
   const preselected = limit ?? (routeOf(guess) ? "" : guess); // a customer rarely buys credit for one route
   const save = async (v: Record<string, string>) => {
-    const body = { limit: v.limit, amount: amountIn(v.amount ?? ""), for: v.for, reason: v.reason ?? "", ...(v.id && { id: v.id }) };
-    await ok(api.POST("/api/v1/tenants/{id}/credits", { params: { path: { id } }, body }));
+    const body = { limit: v.limit, amount: typedAmount(v, items), for: v.for, reason: v.reason ?? "", ...(v.id && { id: v.id }) };
+    await ok(api.POST("/api/v1/tenants/{id}/credits", { params: { path: { id } }, headers: onlyNew, body }));
     onDone();
+  };
+  const existing = (v: Record<string, string>) => {
+    const e = ledger.find((entry) => entry.kind === "grant" && entry.id === v.id);
+    return e && <p>{exact(e.amount ?? 0, 9)} {e.unit ?? "requests"}, added <Time at={e.at} />: <bdi>{e.reason}</bdi>. For a further credit, enter another order number.</p>;
   };
   return (
     <Dialog title={`Add credit for ${name}`} onClose={onClose}>
-      <Form submit="Add" onSubmit={save} onCancel={onClose}>
+      <Form submit="Add" onSubmit={save} existing={existing} onCancel={onClose}>
         <BookingFields items={items} preselected={preselected} amountHelp="Spent after the limit is reached. Credit does not renew, and is kept if the tier changes." />
         <Field label="Expires" name="for" value="365d" options={[["365d", "in a year"], ["90d", "in 90 days"], ["30d", "in 30 days"], ["7d", "in 7 days"]]} />
         <Field label="Order number" name="id" help="Optional. Prevents adding the same credit twice." />
@@ -87,7 +96,7 @@ export function AddCredit({ id, name, items, limit, onClose, onDone }: BookingPr
 export function Correct({ id, name, items, onClose, onDone }: BookingProps) {
   const save = async (v: Record<string, string>) => {
     const sign = v.direction === "refund" ? -1 : 1;
-    const body = { limit: v.limit, amount: sign * amountIn(v.amount ?? ""), reason: v.reason ?? "" };
+    const body = { limit: v.limit, amount: sign * typedAmount(v, items), reason: v.reason ?? "" };
     await ok(api.POST("/api/v1/tenants/{id}/corrections", { params: { path: { id } }, body }));
     onDone();
   };

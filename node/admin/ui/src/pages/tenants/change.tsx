@@ -1,84 +1,111 @@
+import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { api, ok, type Schema } from "../../api/client";
-import { Dialog, duration, exact, Field, Form, Loaded, percent, Time, useLoad, whole } from "../../kit";
-import { budgetOf, LimitFields, limitOf, windowSeconds, windowWords, type Limit } from "../tiers/limit";
-import { quotaOf, tierWords } from "../tiers/plan";
+import { api, asSeen, ok, type Schema } from "../../api/client";
+import { Action, Dialog, Field, Form, Loaded, toast, useLoad, useOpened, whole } from "../../kit";
+import { budgetOf, LimitFields, limitOf, windowWords } from "../tiers/limit";
+import { tierWords } from "../tiers/plan";
+import { amount, amountOf, titleOf, type Usage } from "./amounts";
 import { TenantNameAndId, useTenantName } from "./name";
+import { draft, PatchPreview } from "./preview";
+import { isEmpty, patchTenant, type Patch, type Tenant } from "./settings";
 
-type Usage = Schema<"TenantUsage">["items"][number];
+type Values = Record<string, string>;
+type Edited = (...names: string[]) => boolean;
 
 interface ChangeProps {
   id: string;
+  /** The settings when the dialog opens. It changes only those. */
+  tenant: Tenant;
   onClose: () => void;
-  onDone: () => void;
 }
 
-/** Sets a tenant's tier and its own limit, and first shows the effect. */
-export function ChangeLimits({ id, tenant, etag, quota, tokenTier, onClose, onDone }: ChangeProps & {
-  tenant: Schema<"Tenant">;
-  etag: string;
-  quota: Usage | undefined;
-  tokenTier: string | undefined;
+/** A form that changes the settings that its user has edited, and first shows the effect on the tenant's limits. */
+function SettingsForm({ id, tenant, patchOf, done, onClose, children }: ChangeProps & {
+  patchOf: (values: Values, edited: Edited) => Patch;
+  /** The toast. */
+  done: string;
+  children: ComponentChildren;
 }) {
-  const [tier, setTier] = useState(tenant.tier ?? "");
-  const per = tenant.limit?.per ?? quota?.per ?? quota?.window ?? "1h";
-  const [own, setOwn] = useState({ requests: tenant.limit?.requests ?? NaN, per });
-  const tiers = useLoad((signal) => ok(api.GET("/api/v1/tiers", { params: { query: { limit: 1000 } }, signal })), []);
-  const config = useLoad((signal) => ok(api.GET("/api/v1/config", { params: { query: { format: "json" } }, signal })), []);
-  const all = tiers.data?.items ?? [];
-  const standard = (config.data as { limits?: { default_tier?: string } } | undefined)?.limits?.default_tier;
-  const fromToken = all.find((t) => t.name === tokenTier) ?? all.find((t) => t.name === standard);
-  const nextTier = tier ? all.find((t) => t.name === tier) : fromToken;
-  const next = own.requests > 0 ? own : nextTier && quotaOf(nextTier);
-  const save = async (values: Record<string, string>) => {
-    const body = { tier: values.tier || null, limit: limitOf(values) ?? null };
-    await ok(api.PATCH("/api/v1/tenants/{id}", { params: { path: { id }, header: etag ? { "If-Match": etag } : {} }, body }));
-    onDone();
+  const [typed, setTyped] = useState<Patch>();
+  const save = async (values: Values, edited: Edited) => {
+    const patch = patchOf(values, edited);
+    if (!isEmpty(patch)) {
+      await patchTenant(id, tenant, patch);
+      toast(done);
+    }
+    onClose();
   };
+  const preview = (values: Values, edited: Edited) => {
+    const { tier, limit, limits, routes } = draft(() => patchOf(values, edited)) ?? {};
+    setTyped({ tier, limit, limits, routes });
+  };
+  return (
+    <Form submit="Save" onSubmit={save} onInput={preview} onCancel={onClose}>
+      {children}
+      <PatchPreview id={id} patch={typed} />
+    </Form>
+  );
+}
+
+/** The patch of a limit from the values of LimitFields. A blank size removes the limit. */
+function ownLimit(values: Values, edited: Edited): unknown {
+  if (!edited("requests", "budget", "per")) return undefined;
+  const limit = budgetOf(values) ?? limitOf(values);
+  if (!limit && !edited("requests", "budget")) throw new Error("A window applies only to a number of your own. Enter one too.");
+  return limit ?? null;
+}
+
+/** Sets a tenant's tier and its own quota. */
+export function ChangeLimits(props: ChangeProps & { usage: Schema<"TenantUsage"> | undefined }) {
+  const { id, tenant, usage, onClose } = useOpened(props);
+  const tiers = useLoad((signal) => ok(api.GET("/api/v1/tiers", { params: { query: { limit: 1000 } }, signal })), []);
   const name = useTenantName(id);
+  const patchOf = (values: Values, edited: Edited) => ({ tier: edited("tier") ? values.tier || null : undefined, limit: ownLimit(values, edited) });
   return (
     <Dialog title={`Change limits for ${name}`} onClose={onClose}>
-      <Form submit="Save" onSubmit={save} onCancel={onClose}>
-        {all.length > 0 && (
-          <Field label="Tier" name="tier" value={tier} onInput={setTier}
-            options={[["", fromToken?.name ? `From the token (${fromToken.name})` : "From the token"], ...all.map((t): [string, string] => [t.name ?? "", `${t.name ?? ""}: ${tierWords(t)}`])]} />
-        )}
-        <LimitFields pointer="#/limit" limit={tenant.limit ?? { per }} help="Overrides the tier's quota. Leave blank to use the tier's." onInput={(l) => setOwn({ ...l })} />
-        {next && quota && <Preview id={id} quota={quota} next={next} />}
-      </Form>
+      <Loaded of={tiers} lines={3}>
+        {({ items }) => {
+          const options = items.map((t): [string, string] => [t.name ?? "", `${t.name ?? ""}: ${tierWords(t)}`]);
+          if (usage?.missing_tier) options.push([usage.missing_tier, `${usage.missing_tier} (does not exist)`]);
+          return (
+            <SettingsForm id={id} tenant={tenant} patchOf={patchOf} done={`Limits updated for ${name}`} onClose={onClose}>
+              <Field label="Tier" name="tier" value={tenant.tier}
+                options={[["", usage?.token_tier ? `From the token (${usage.token_tier})` : "From the token, or the default"], ...options]} />
+              <LimitFields pointer="#/limit" limit={tenant.limit ?? { per: usage?.limits?.[0]?.usual.per }} help="Overrides the tier's quota. Leave blank to use the tier's." />
+            </SettingsForm>
+          );
+        }}
+      </Loaded>
     </Dialog>
   );
 }
 
 /** Sets a tenant's name, billing details and notes. */
-export function EditDetails({ id, tenant, etag, onClose, onDone }: ChangeProps & { tenant: Schema<"Tenant">; etag: string }) {
-  const save = async (values: Record<string, string>) => {
-    const body = {
-      name: values.name || null, notes: values.notes || null,
-      billing_id: values.billing_id || null, billing_day: values.billing_day ? whole(values.billing_day) : null,
-    };
-    await ok(api.PATCH("/api/v1/tenants/{id}", { params: { path: { id }, header: etag ? { "If-Match": etag } : {} }, body }));
-    onDone();
-  };
+export function EditDetails(props: ChangeProps) {
+  const { id, tenant, onClose } = useOpened(props);
+  const patchOf = (values: Values, edited: Edited) => Object.fromEntries(Object.entries(values).filter(([field]) => edited(field))
+    .map(([field, text]) => [field, field === "billing_day" && text ? whole(text) : text || null]));
   const name = useTenantName(id);
   return (
     <Dialog title={`Edit ${name}`} onClose={onClose}>
-      <Form submit="Save" onSubmit={save} onCancel={onClose}>
+      <SettingsForm id={id} tenant={tenant} patchOf={patchOf} done="Details updated" onClose={onClose}>
         <Field label="Name" name="name" value={tenant.name} autoFocus help="Defaults to org_name in the tenant's tokens." />
         <Field label="Billing ID" name="billing_id" value={tenant.billing_id} help="The customer's ID in your billing system. Defaults to the tenant ID." />
         <Field label="Billing day" name="billing_day" type="whole" value={tenant.billing_day} help="The day of the month (1 to 31) when the billing period starts. Defaults to 1. Changing it resets monthly counts." />
         <Field label="Notes" name="notes" type="area" value={tenant.notes} help="Visible only to operators." />
-      </Form>
+      </SettingsForm>
     </Dialog>
   );
 }
 
-export function Suspend({ id, onClose, onDone }: ChangeProps) {
-  const suspend = async ({ reason = "" }: Record<string, string>) => {
-    await ok(api.POST("/api/v1/tenants/{id}/suspend", { params: { path: { id } }, body: { reason } }));
-    onDone();
-  };
+/** Suspends a tenant in any state. Resuming would also end a suspension that the page has not seen, so it is no undo. */
+export function Suspend({ id, onClose }: Omit<ChangeProps, "tenant">) {
   const name = useTenantName(id);
+  const suspend = async ({ reason = "" }: Values) => {
+    await ok(api.POST("/api/v1/tenants/{id}/suspend", { params: { path: { id } }, body: { reason } }));
+    toast(`${name} suspended`);
+    onClose();
+  };
   return (
     <Dialog title={`Suspend ${name}`} onClose={onClose}>
       <Form submit="Suspend" look="danger" onSubmit={suspend} onCancel={onClose}>
@@ -89,93 +116,72 @@ export function Suspend({ id, onClose, onDone }: ChangeProps) {
   );
 }
 
-/** Sets or removes a tenant's own limit on a route. It begins with the unit and the window of the route's limit. */
-export function RouteLimit({ id, route, own, usage, onClose, onDone }: ChangeProps & { route: string; own: Schema<"Tenant">["routes"]; usage: readonly Usage[] }) {
+/** Ends the suspension that the page shows. */
+export function Resume({ id, tenant, label }: Omit<ChangeProps, "onClose"> & { label: string }) {
+  const name = useTenantName(id);
+  const resume = async () => {
+    const params = { path: { id } };
+    const { revision } = await ok(api.POST("/api/v1/tenants/{id}/resume", { params, headers: asSeen(tenant.revision) }));
+    toast(`${name} resumed`, () => api.POST("/api/v1/tenants/{id}/suspend", { params, headers: asSeen(revision), body: { reason: tenant.suspended ?? "" } }));
+  };
+  return <Action look="main" run={resume}>{label}</Action>;
+}
+
+/** Sets or removes a tenant's own limit on a route. Without a route, it adds one where the tenant has none. */
+export function RouteLimit(props: ChangeProps & { route: string; usage: readonly Usage[] }) {
+  const { id, tenant, route, usage, onClose } = useOpened(props);
   const routes = useLoad((signal) => ok(api.GET("/api/v1/routes", { signal })), []);
   const [chosen, setChosen] = useState(route);
   const all = routes.data?.items ?? [];
-  const name = chosen || (all[0]?.name ?? "");
+  const free = [...new Set(all.map((r) => r.name))].filter((r) => !tenant.routes?.[r]);
+  const name = chosen || (free[0] ?? "");
   const usual = all.find((r) => r.name === name && r.limit)?.limit;
   const unit = usual?.unit ?? usage.find((u) => u.policy === `route:${name}`)?.unit;
-  const limit = own?.[name];
-  const save = async (values: Record<string, string>) => {
-    await ok(api.PATCH("/api/v1/tenants/{id}", { params: { path: { id } }, body: { routes: { [name]: budgetOf(values) ?? limitOf(values) ?? null } } }));
-    onDone();
+  const limit = tenant.routes?.[name];
+  const patchOf = (values: Values, edited: Edited) => {
+    const own = ownLimit(values, edited);
+    return own === undefined ? {} : { routes: { [values.route ?? route]: own } };
   };
-  const tenant = useTenantName(id);
+  const tenantName = useTenantName(id);
   return (
-    <Dialog title={route ? `Limit for ${tenant} on ${route}` : `Add a route limit for ${tenant}`} onClose={onClose}>
+    <Dialog title={route ? `Limit for ${tenantName} on ${route}` : `Add a route limit for ${tenantName}`} onClose={onClose}>
       <Loaded of={routes} lines={3}>
-        {() => (
-          <Form submit="Save" onSubmit={save} onCancel={onClose}>
-            {!route && <Field label="Route" name="route" pointer="#/routes" value={name} onInput={setChosen} options={all.map((r): [string, string] => [r.name, r.name])} />}
+        {() => !name ? <p>The tenant has a limit of its own on every route. Edit one under Limits.</p> : (
+          <SettingsForm id={id} tenant={tenant} patchOf={patchOf} done="Route limit updated" onClose={onClose}>
+            {!route && <Field label="Route" name="route" pointer="#/routes" value={name} onInput={setChosen} options={free.map((r) => [r, r] as const)} />}
             <LimitFields key={name} pointer={`#/routes/${name.replaceAll("~", "~0").replaceAll("/", "~1")}`} limit={limit ?? { per: usual?.per }} required={!limit}
               unit={unit} budget={unit !== undefined} help={limit ? "Leave blank to use the route's limit." : "Overrides the route's limit for this tenant."} />
-          </Form>
+          </SettingsForm>
         )}
       </Loaded>
     </Dialog>
   );
 }
 
-const day = 86_400;
-
-/** A tenant's traffic of 24 hours, in which each request counts with the cost of its route. */
-async function quotaHistory(id: string, signal: AbortSignal): Promise<Schema<"TenantHistory">> {
-  const routes = await ok(api.GET("/api/v1/routes", { signal }));
-  const byRoute = routes.items.some((r) => r.cost !== 1);
-  const history = await ok(api.GET("/api/v1/tenants/{id}/history", { params: { path: { id }, query: { window: "24h", by: byRoute ? "route" : "node" } }, signal }));
-  if (!byRoute) return history;
-  const items = history.items.map((item) => {
-    const cost = routes.items.find((r) => r.name === item.name)?.cost ?? 1;
-    return { ...item, steps: item.steps.map((s) => ({ ...s, requests: s.requests * cost })) };
-  });
-  return { ...history, items };
-}
-
-/** The effect of a new limit, judged by the current use and the last 24 hours. */
-export function Preview({ id, quota, next }: { id: string; quota: Usage; next: Pick<Limit, "requests" | "per"> }) {
-  const history = useLoad((signal) => quotaHistory(id, signal), [id]);
-  const seconds = windowSeconds(next.per);
-  const same = (quota.per ?? quota.window) === next.per || windowSeconds(quota.per ?? quota.window) === seconds;
-  const peak = !quota.unit && history.data && seconds !== undefined && seconds >= history.data.step_seconds && seconds <= day ? busiest(history.data, seconds) : undefined;
-  const partial = peak !== undefined && peak.knownMs < (seconds ?? 0) * 1000;
-  const over = same && quota.used >= next.requests;
+/** Sets a tenant's own numbers for a limit of its tier. */
+export function OwnAmounts(props: ChangeProps & {
+  limit: Usage;
+  /** A quota may show a unit, but it is set in requests. */
+  isBudget: boolean | undefined;
+}) {
+  const { id, tenant, limit, isBudget, onClose } = useOpened(props);
+  const name = useTenantName(id);
+  const own = tenant.limits?.[limit.policy];
+  const member = isBudget ? "budget" : "requests";
+  const patchOf = (values: Values, edited: Edited) => {
+    if (!edited("size", "overage")) return {};
+    const read = (field: string) => (!edited(field) ? undefined : values[field] ? amountOf(values[field], limit) : null);
+    return { limits: { [limit.policy]: values.size || values.overage ? { [member]: read("size"), overage: read("overage") } : null } };
+  };
+  const at = `#/limits/${limit.policy}`;
+  const unit = limit.unit ?? "requests";
   return (
-    <div class={`tenant-preview ${over ? "bad" : ""}`} role="status">
-      <p>
-        Current usage: {exact(quota.used)} of {exact(quota.limit)} ({percent(quota.used / quota.limit)}).{" "}
-        {same && next.requests !== quota.limit && (over ? <strong>New requests will be rejected until usage drops below {exact(next.requests)}.</strong>
-          : <>That is {percent(quota.used / next.requests)} of the new limit.</>)}
-      </p>
-      {peak && peak.requests > 0 && <p><PeakEffect peak={peak} next={next} partial={partial} /></p>}
-    </div>
+    <Dialog title={`Limit for ${name} on ${titleOf(limit.policy)}`} onClose={onClose}>
+      <SettingsForm id={id} tenant={tenant} patchOf={patchOf} done={`Limit updated for ${name}`} onClose={onClose}>
+        <Field label={`Limit (${unit} per ${windowWords(limit.per ?? limit.window)})`} name="size" pointer={`${at}/${member}`} value={own?.[member]} autoFocus
+          help={`Currently ${amount(limit.limit, limit)}. Leave blank to use the tier's limit. Usage is not reset.`} />
+        <Field label={`Overage (${unit})`} name="overage" pointer={`${at}/overage`} value={own?.overage} help="Enter 0 for no overage. Leave blank to use the tier's." />
+      </SettingsForm>
+    </Dialog>
   );
-}
-
-/** What a limit would have done to the busiest window. partial: the known traffic is shorter than one window. */
-function PeakEffect({ peak, next, partial }: { peak: ReturnType<typeof busiest>; next: Pick<Limit, "requests" | "per">; partial: boolean }) {
-  const window = windowWords(next.per);
-  const when = partial ? `In the last ${duration(peak.knownMs)}`
-    : <>In the busiest {window} of the last {duration(peak.knownMs)} (from <Time at={peak.from} as="minute" />)</>;
-  const requests = `${exact(peak.requests)} ${peak.requests === 1 ? "request" : "requests"}`;
-  if (peak.requests > next.requests) return <>{when}, this limit would have <strong>rejected {exact(peak.requests - next.requests)}</strong> of {requests}.</>;
-  return <>{when}, this limit would have covered the tenant's {requests}.{partial && ` There is no data for a full ${window} yet.`}</>;
-}
-
-/** The window with the most requests. Rejected ones count too, since the tenant needed them. */
-function busiest(h: Schema<"TenantHistory">, seconds: number): { from: string; requests: number; knownMs: number } {
-  const step = h.step_seconds;
-  const counts = new Map<number, number>();
-  for (const item of h.items) for (const s of item.steps) {
-    const at = Date.parse(s.time) / 1000;
-    counts.set(at, (counts.get(at) ?? 0) + s.requests);
-  }
-  let best = { at: 0, requests: 0 };
-  for (const first of counts.keys()) {
-    let sum = 0;
-    for (let at = first; at < first + seconds; at += step) sum += counts.get(at) ?? 0;
-    if (sum > best.requests) best = { at: first, requests: sum };
-  }
-  return { from: new Date(best.at * 1000).toISOString(), requests: best.requests, knownMs: Date.now() - Math.min(...counts.keys()) * 1000 };
 }

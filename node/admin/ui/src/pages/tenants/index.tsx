@@ -5,5 +5,5 @@ import "./tenants.css";
 
 /** All tenants, or one. */
 export function Tenants({ id }: PageProps) {
-  return id ? <OneTenant id={id} /> : <TenantList />;
+  return id ? <OneTenant key={id} id={id} /> : <TenantList />;
 }

@@ -1,9 +1,10 @@
 import { useState } from "preact/hooks";
 import { useHref, useQuery } from "../../address";
-import { api, ok, type Schema } from "../../api/client";
+import { api, ok, onlyNew, type Schema } from "../../api/client";
 import { Badge, Choice, Command, Dialog, Empty, exact, Field, Filters, Find, Form, Icon, Meter, Name, Table, Time, useLoad, type Column } from "../../kit";
 import { may } from "../../session";
 import { windowWords } from "../tiers/limit";
+import { TenantNameAndId } from "./name";
 import { stateWord, TenantState } from "./state";
 import { tierSourceWords } from "./tier";
 import { useLocation } from "preact-iso";
@@ -51,6 +52,7 @@ export function TenantList() {
       <p class="rest">“Quota used” and its status count only each tenant's first limit. Its page shows all limits.</p>
       <Table
         name="tenants" columns={columns} id={(t) => t.tenant} deps={[q, above, tier, state]} order="-used_ratio" every={10_000}
+        more={[["Name", (t) => t.name], ["Window", (t) => t.per], ["Raised until", (t) => t.raised_until]]}
         load={async (page, signal) => {
           const result = await ok(api.GET("/api/v1/usage", {
             params: { query: { ...page, ...(q && { q }), ...(above && { above: Number(above) }), ...(tier && { tier }), ...states[state ?? ""] } }, signal,
@@ -80,13 +82,14 @@ function NewTenant({ tiers, onClose }: { tiers: readonly string[]; onClose: () =
   const href = useHref();
   const create = async ({ id = "", name, tier }: Record<string, string>) => {
     await ok(api.PUT("/api/v1/tenants/{id}", {
-      params: { path: { id }, header: { "If-None-Match": "*" } }, body: { ...(name && { name }), ...(tier && { tier }) },
+      params: { path: { id } }, headers: { ...onlyNew, Prefer: "new-tenant" }, body: { ...(name && { name }), ...(tier && { tier }) },
     }));
     route(href("/tenants", id));
   };
   return (
     <Dialog title="New tenant" onClose={onClose}>
-      <Form submit="Create" onSubmit={create} onCancel={onClose}>
+      <Form submit="Create" onSubmit={create} onCancel={onClose}
+        existing={({ id = "" }) => <p><TenantNameAndId id={id} /> was left as it is. <a href={href("/tenants", id)}>View or change this tenant</a></p>}>
         <Field label="ID" name="id" required autoFocus placeholder="org_8Yx2" help="Must match the tenant ID in its tokens exactly." />
         <Field label="Name" name="name" placeholder="Acme Corporation" help="Defaults to org_name in the tenant's tokens." />
         <Field label="Tier" name="tier" options={[["", "From the token"], ...tiers.map((t): [string, string] => [t, t])]} />

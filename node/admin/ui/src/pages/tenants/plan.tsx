@@ -1,18 +1,17 @@
 import { useState } from "preact/hooks";
 import { useHref } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import { Action, Badge, Dialog, exact, Few, Field, Form, Loaded, Meter, Time, useLoad, type Load } from "../../kit";
+import { Ask, Badge, exact, Few, follow, Loaded, Meter, Time, toast, useLoad, type Load } from "../../kit";
 import { may } from "../../session";
 import { StartBypass } from "../bypasses/start";
 import { Person } from "../operators/person";
-import { amountIn, windowWords } from "../tiers/limit";
+import { windowWords } from "../tiers/limit";
 import { amount, routeOf, titleOf, type Usage } from "./amounts";
 import { AddCredit, Correct, ResetUsage } from "./bookings";
-import { RouteLimit } from "./change";
+import { OwnAmounts, RouteLimit } from "./change";
 import { useTenantName } from "./name";
 import type { Applied } from "./raise";
-
-type Tenant = Schema<"Tenant">;
+import type { Tenant } from "./settings";
 
 /** Limits with one item for the credits that pay for the same requests. Used-up ones are left out, unless all are. */
 function withBalances(items: readonly Usage[]): Usage[] {
@@ -38,19 +37,17 @@ interface PlanProps {
   usage: Load<Schema<"TenantUsage">>;
   /** The limit that needs credit, if adding it is the main action of the page. */
   creditFor: string | undefined;
-  onDone: (text: string) => void;
 }
 
 /** A tenant's limits with their credits, overage and corrections. */
-export function Plan({ id, tenant, usage, creditFor, onDone }: PlanProps) {
+export function Plan({ id, tenant, usage, creditFor }: PlanProps) {
   const [doing, setDoing] = useState<Doing>();
-  const account = useLoad((signal) => ok(api.GET("/api/v1/tenants/{id}/ledger", { params: { path: { id }, query: { limit: 1000 } }, signal })), [id]);
+  const account = useLoad((signal) => ok(api.GET("/api/v1/tenants/{id}/ledger", { params: { path: { id }, query: { limit: 1000 } }, signal })), [id], { every: follow });
   const items = usage.data?.items ?? [];
   const close = () => setDoing(undefined);
   const done = (text: string) => {
     close();
-    account.reload();
-    onDone(text);
+    toast(text);
   };
   const change = (u: Usage) => setDoing(routeOf(u.policy) ? { route: routeOf(u.policy) } : { limit: u });
   const name = useTenantName(id);
@@ -66,24 +63,20 @@ export function Plan({ id, tenant, usage, creditFor, onDone }: PlanProps) {
         <p class="tenant-rare">
           {!creditFor && <button type="button" class="link" disabled={!usage.data} onClick={() => setDoing("credit")}>Add credit</button>}
           <button type="button" class="link" disabled={!usage.data} onClick={() => setDoing("reset")}>Reset usage</button>
-          <button type="button" class="link" onClick={() => setDoing({ route: "" })}>Add route limit</button>
+          <button type="button" class="link" disabled={!tenant} onClick={() => setDoing({ route: "" })}>Add route limit</button>
           <button type="button" class="link" disabled={!usage.data} onClick={() => setDoing("correct")}>Add correction</button>
           <button type="button" class="link" onClick={() => setDoing("bypass")}>Bypass limits</button>
         </p>
       )}
-      {account.data && <Ledger id={id} {...account.data} onDone={done} />}
+      {account.data && <Ledger id={id} {...account.data} />}
       {tenant?.notes && <p class="tenant-quiet">{tenant.notes}</p>}
-      {doing === "credit" && <AddCredit {...dialog} limit={creditFor} items={items} onDone={() => done(`Credit added for ${name}`)} />}
+      {doing === "credit" && <AddCredit {...dialog} limit={creditFor} ledger={account.data?.items ?? []} items={items} onDone={() => done(`Credit added for ${name}`)} />}
       {doing === "reset" && <ResetUsage {...dialog} items={items} onDone={() => done(`Usage reset for ${name}`)} />}
       {doing === "bypass" && <StartBypass tenant={id} onClose={close} />}
       {doing === "correct" && <Correct {...dialog} items={items} onDone={() => done(`Usage corrected for ${name}`)} />}
-      {typeof doing === "object" && "route" in doing && (
-        <RouteLimit {...dialog} route={doing.route} own={tenant?.routes} usage={items} onDone={() => done("Route limit updated")} />
-      )}
-      {typeof doing === "object" && "limit" in doing && (
-        <OwnAmounts {...dialog} limit={doing.limit} own={tenant?.limits?.[doing.limit.policy]}
-          isBudget={usage.data?.limits?.find((a) => a.name === doing.limit.policy)?.budget} onDone={() => done(`Limit updated for ${name}`)} />
-      )}
+      {tenant && typeof doing === "object" && ("route" in doing
+        ? <RouteLimit id={id} tenant={tenant} route={doing.route} usage={items} onClose={close} />
+        : <OwnAmounts id={id} tenant={tenant} limit={doing.limit} isBudget={usage.data?.limits?.find((a) => a.name === doing.limit.policy)?.budget} onClose={close} />)}
     </section>
   );
 }
@@ -92,7 +85,7 @@ function Limits({ items, applied, tenant, change }: { items: readonly Usage[]; a
   const changeable = (u: Usage) => {
     const hasOverage = items.some((other) => other.of === u.policy && other.reserve === "overage");
     const onlyQuota = u.policy === "tenant" && !tenant?.limits?.[u.policy] && !hasOverage; // the form for tier and quota changes it
-    return may("operator") && !u.reserve && !onlyQuota;
+    return may("operator") && tenant !== undefined && !u.reserve && !onlyQuota;
   };
   return (
     <div class="tenant-scroll">
@@ -138,18 +131,17 @@ function LimitName({ limit: u, applied }: { limit: Usage; applied: Applied | und
 }
 
 /** The balance of a tenant, and the newest entries of its ledger with their reasons. */
-function Ledger({ id, balances, items, next, onDone }: {
+function Ledger({ id, balances, items, next }: {
   id: string;
   balances: Schema<"Balance">[];
   items: Schema<"LedgerEntry">[];
   next?: string;
-  onDone: (text: string) => void;
 }) {
   const href = useHref();
   if (items.length === 0) return null;
   const remove = async (credit: string) => {
     await ok(api.DELETE("/api/v1/tenants/{id}/credits/{credit}", { params: { path: { id, credit } } }));
-    onDone(`Credit ${credit} removed`);
+    toast(`Credit ${credit} removed`);
   };
   const line = (e: Schema<"LedgerEntry">) => (
     <tr key={e.n}>
@@ -157,7 +149,13 @@ function Ledger({ id, balances, items, next, onDone }: {
       <td class="number">{e.amount === undefined ? "unknown" : `${exact(e.amount, 9)} ${e.unit ?? ""}`}</td>
       <td>{e.reason}<small class="below">{e.by && <><Person name={e.by} />, </>}<Time at={e.at} /></small></td>
       <td class="minor">{e.until && <Time at={e.until} />}</td>
-      <td class="tenant-action">{e.open && may("operator") && <Withdraw credit={e.id} remove={remove} />}</td>
+      <td class="tenant-action">
+        {e.open && may("operator") && (
+          <Ask label="Remove" look="quiet" title={`Remove the credit ${e.id}?`} submit="Remove credit" run={() => remove(e.id)}>
+            <p>The tenant loses what is left of {exact(e.amount ?? 0, 9)} {e.unit ?? "requests"} (“<bdi>{e.reason}</bdi>”). This cannot be undone.</p>
+          </Ask>
+        )}
+      </td>
     </tr>
   );
   return (
@@ -183,46 +181,5 @@ function Ledger({ id, balances, items, next, onDone }: {
         )}
       </Few>
     </div>
-  );
-}
-
-/** Takes a credit away after a second click, because that cannot be undone. */
-function Withdraw({ credit, remove }: { credit: string; remove: (credit: string) => Promise<void> }) {
-  const [asked, setAsked] = useState(false);
-  if (asked) return <Action look="danger" run={() => remove(credit)}>Remove remaining credit</Action>;
-  return <button type="button" class="quiet" aria-label={`Remove credit ${credit}`} onClick={() => setAsked(true)}>Remove</button>;
-}
-
-interface DialogProps {
-  id: string;
-  /** Of the tenant. */
-  name: string;
-  onClose: () => void;
-  onDone: () => void;
-}
-
-/** Sets a tenant's own numbers for a limit of its tier. */
-function OwnAmounts({ id, name, limit, own, isBudget, onClose, onDone }: DialogProps & {
-  limit: Usage;
-  own: Schema<"Amounts"> | undefined;
-  /** A quota may show a unit, but it is set in requests. */
-  isBudget: boolean | undefined;
-}) {
-  const member = isBudget ? "budget" : "requests";
-  const save = async ({ size, overage }: Record<string, string>) => {
-    const amounts = { [member]: size ? amountIn(size) : null, overage: overage ? amountIn(overage) : null };
-    await ok(api.PATCH("/api/v1/tenants/{id}", { params: { path: { id } }, body: { limits: { [limit.policy]: size || overage ? amounts : null } } }));
-    onDone();
-  };
-  const at = `#/limits/${limit.policy}`;
-  const unit = limit.unit ?? "requests";
-  return (
-    <Dialog title={`Limit for ${name} on ${titleOf(limit.policy)}`} onClose={onClose}>
-      <Form submit="Save" onSubmit={save} onCancel={onClose}>
-        <Field label={`Limit (${unit} per ${windowWords(limit.per ?? limit.window)})`} name="size" pointer={`${at}/${member}`} value={own?.[member]} autoFocus
-          help={`Currently ${amount(limit.limit, limit)}. Leave blank to use the tier's limit. Usage is not reset.`} />
-        <Field label={`Overage (${unit})`} name="overage" pointer={`${at}/overage`} value={own?.overage} help="Enter 0 for no overage. Leave blank to use the tier's." />
-      </Form>
-    </Dialog>
   );
 }

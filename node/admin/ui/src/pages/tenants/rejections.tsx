@@ -4,7 +4,7 @@ import { exact, Failure, Time, useLoad } from "../../kit";
 import { may } from "../../session";
 import type { Line } from "../requests/line";
 import { limitWords } from "../tiers/limit";
-import { limitBehind, offerFor, titleOf, useRejections, type Applied, type Cause, type Rejections } from "./raise";
+import { causeTitle, limitBehind, offerFor, useRejections, type Applied, type Cause, type Rejections } from "./raise";
 
 /** The limit that has rejected a request, and its part. The access log's error names the burst. */
 export function causeOf(line: Line, byBurst = line.error?.includes("burst")): Cause {
@@ -54,12 +54,12 @@ export function RejectionCauses({ tenant, range, rejections, applied, onRaise }:
             <li key={r.part + r.id}>
               <div>
                 {rejections.sample && "At least "}<strong>{exact(r.requests)}</strong> rejected by{" "}
-                {of ? <strong>{titleOf(of)}</strong> : other ?? `the limit ${r.id}`}.{" "}
+                {other ?? <strong>{causeTitle(r, of)}</strong>}.{" "}
                 {!other && i < detailed && <Last key={`${tenant} ${within}`} tenant={tenant} range={range} cause={r} />}
                 {of && <small class="below">The limit is now {of.raise && "raised to "}{partWords(r, of)}.</small>}
               </div>
               {of && onRaise && !until && offerFor(r, of) && may("operator") && (
-                <button type="button" class="link" aria-label={`Raise ${titleOf(of)}`} onClick={() => onRaise(r)}>Raise</button>
+                <button type="button" class="link" aria-label={`Raise ${causeTitle(r, of)}`} onClick={() => onRaise(r)}>Raise</button>
               )}
             </li>
           );

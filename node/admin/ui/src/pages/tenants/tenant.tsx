@@ -1,8 +1,8 @@
 import { useEffect, useState } from "preact/hooks";
 import { useLocation } from "preact-iso";
 import { useHref, useQuery, useRange } from "../../address";
-import { api, ApiError, ok, tagged, type Schema } from "../../api/client";
-import { Action, Copy, Failure, Name, Tabs, toast, useLoad } from "../../kit";
+import { api, ok } from "../../api/client";
+import { Copy, Failure, Name, Tabs, toast, useLoad } from "../../kit";
 import { may } from "../../session";
 import { TenantDomains } from "../domains/of-tenant";
 import { TenantKeys } from "../keys/of-tenant";
@@ -10,32 +10,21 @@ import { Latency } from "../routes/latency";
 import { fullestQuota, hasReserve, lacksCredit } from "./amounts";
 import { BanNotice, useBans } from "./bans";
 import { Callers } from "./callers";
-import { ChangeLimits, EditDetails, Suspend } from "./change";
+import { ChangeLimits, EditDetails, Resume, Suspend } from "./change";
 import { TenantEndpoints } from "./endpoints";
 import { NotExported } from "./export";
 import { Traffic } from "./history";
 import { Changes, Events, Requests } from "./lately";
 import { rememberName } from "./name";
 import { Plan } from "./plan";
-import { endRaise, enforcedLimits, fetchUsage, limitBehind, RaiseLimit, Raises, useRejections, type Cause } from "./raise";
+import { enforcedLimits, limitBehind, RaiseLimit, Raises, useRejections, type Cause } from "./raise";
 import { RejectionCauses, YesterdaysRejections } from "./rejections";
 import { TenantSessions } from "./sessions";
+import { useSettings, useUsage } from "./settings";
 import { SideLimits } from "./side-limits";
 import { mainAction, TenantState } from "./state";
 import { Summary } from "./summary";
 import { UsageReport } from "./usage";
-
-type Tenant = Schema<"Tenant">;
-
-/** The settings of a tenant. They are empty if nobody has set it up. */
-export async function fetchTenant(id: string, signal: AbortSignal): Promise<{ data: Tenant; etag: string }> {
-  try {
-    return await tagged(api.GET("/api/v1/tenants/{id}", { params: { path: { id } }, signal }));
-  } catch (error) {
-    if (error instanceof ApiError && error.status === 404) return { data: {}, etag: "" };
-    throw error;
-  }
-}
 
 const tabs = [["", "Limits"], ["traffic", "Traffic"], ["usage", "Usage"], ["keys", "Keys"], ["domains", "Domains"], ["sessions", "Sessions"]] as const;
 
@@ -55,16 +44,12 @@ type Doing = "details" | "limits" | "raise" | "suspend" | undefined;
 export function OneTenant({ id }: { id: string }) {
   const href = useHref();
   const [doing, setDoing] = useState<Doing>();
-  const tenant = useLoad((signal) => fetchTenant(id, signal), [id]);
-  const usage = useLoad(async (signal) => {
-    const result = await fetchUsage(id, signal);
-    return { ...result, asked: id };
-  }, [id], { every: 5000 });
-  useIdInAddress(usage.data?.asked === id && usage.data.tenant !== id ? usage.data.tenant : undefined);
-  const seen = useLoad((signal) => ok(api.GET("/api/v1/usage", { params: { query: { tenant: id } }, signal })), [id], { every: 10_000 });
+  const tenant = useSettings(id);
+  const t = tenant.data;
+  const usage = useUsage(id, t);
+  useIdInAddress(usage.data?.tenant === id ? undefined : usage.data?.tenant);
+  const seen = useLoad((signal) => ok(api.GET("/api/v1/usage", { params: { query: { tenant: id } }, signal })), [id, t?.revision], { every: 10_000 });
   const listed = seen.data && (seen.data.items[0] ?? null);
-  const t = tenant.data?.data;
-  const quota = usage.data?.items[0];
   const name = t?.name ?? usage.data?.token_name;
   const title = name ?? id;
   const known = t !== undefined && usage.data !== undefined;
@@ -80,16 +65,7 @@ export function OneTenant({ id }: { id: string }) {
     setCause(of);
     setDoing("raise");
   };
-  const reload = () => {
-    for (const load of [tenant, usage, seen]) load.reload();
-  };
   const close = () => setDoing(undefined);
-  const done = (text?: string, undo?: () => Promise<unknown>) => {
-    close();
-    if (text) toast(text, undo && (() => undo().then(reload)));
-    reload();
-  };
-  const resume = () => ok(api.POST("/api/v1/tenants/{id}/resume", { params: { path: { id } } }));
   const tab = useTab();
   const { route } = useLocation();
   const { items = [], limits = [] } = usage.data ?? {};
@@ -120,8 +96,8 @@ export function OneTenant({ id }: { id: string }) {
           <div class="tenant-doing">
             {main === "bans" && <button type="button" class="main" onClick={() => route(href("/security", undefined, { tab: "bans" }))}>Review bans</button>}
             <button type="button" class={main === "limits" ? "main" : undefined} disabled={!t} onClick={() => setDoing("limits")}>Change limits</button>
-            <button type="button" onClick={() => raise(nextCause)}>Raise temporarily</button>
-            {t?.suspended ? <Action look="main" run={() => resume().then(() => done(`${title} resumed`))}>Resume</Action>
+            <button type="button" disabled={!t} onClick={() => raise(nextCause)}>Raise temporarily</button>
+            {t?.suspended ? <Resume id={id} tenant={t} label="Resume" />
               : <button type="button" onClick={() => setDoing("suspend")}>Suspend</button>}
           </div>
         )}
@@ -129,17 +105,17 @@ export function OneTenant({ id }: { id: string }) {
       {tenant.error && <Failure error={tenant.error} retry={tenant.reload} stale={t !== undefined} />}
       {t?.suspended && <p class="tenant-preview bad">This tenant is suspended, and all its requests are rejected with 403. Reason: <bdi>{t.suspended}</bdi></p>}
       <BanNotice bans={bans} />
-      <Raises tenant={id} usage={usage.data} onEnded={() => done("Raise ended")} />
+      <Raises id={id} tenant={t} usage={usage.data} />
       <Summary usage={usage.data} listed={listed} rejections={rejections.data} />
       <Tabs label="Views of the tenant" tabs={tabs} at={tab} href={(to) => href("/tenants", id, { tab: to })} />
       {tab === "" && (
         <>
           {main === "callers" && <Callers tenant={id} />}
           {rejections.data && usage.data && <RejectionCauses tenant={id} range={range} rejections={rejections.data} applied={enforcedLimits(usage.data)} onRaise={raise} />}
-          {!range.chosen && usage.data && <YesterdaysRejections key={id} tenant={id} applied={enforcedLimits(usage.data)} />}
-          <Plan id={id} tenant={t} usage={usage} creditFor={main === "credit" ? unpaid : undefined} onDone={done} />
+          {!range.chosen && usage.data && <YesterdaysRejections tenant={id} applied={enforcedLimits(usage.data)} />}
+          <Plan id={id} tenant={t} usage={usage} creditFor={main === "credit" ? unpaid : undefined} />
           {main !== "callers" && state && <Callers tenant={id} />}
-          {t && usage.data && <SideLimits id={id} tenant={t} limits={usage.data.side_limits ?? []} onDone={done} />}
+          {t && usage.data && <SideLimits id={id} tenant={t} limits={usage.data.side_limits ?? []} onDone={toast} />}
           <Changes key={t?.revision} tenant={id} />
         </>
       )}
@@ -148,18 +124,12 @@ export function OneTenant({ id }: { id: string }) {
       {tab === "keys" && <TenantKeys tenant={id} />}
       {tab === "domains" && <TenantDomains tenant={id} />}
       {tab === "sessions" && <TenantSessions tenant={id} />}
-      {doing === "details" && tenant.data && (
-        <EditDetails id={id} tenant={tenant.data.data} etag={tenant.data.etag} onClose={close} onDone={() => done("Details updated")} />
+      {doing === "details" && t && <EditDetails id={id} tenant={t} onClose={close} />}
+      {doing === "limits" && t && (usage.data ?? usage.error) && <ChangeLimits id={id} tenant={t} usage={usage.data} onClose={close} />}
+      {doing === "raise" && t && usage.data && (rejections.data ?? rejections.error) && (
+        <RaiseLimit id={id} tenant={t} usage={usage.data} causes={[...(cause ? [cause] : []), ...rejections.data?.items ?? []]} onClose={close} />
       )}
-      {doing === "limits" && tenant.data && (
-        <ChangeLimits id={id} tenant={tenant.data.data} etag={tenant.data.etag} quota={quota} tokenTier={listed?.token_tier}
-          onClose={close} onDone={() => done(`Limits updated for ${title}`)} />
-      )}
-      {doing === "raise" && usage.data && (rejections.data ?? rejections.error) && (
-        <RaiseLimit tenant={id} usage={usage.data} causes={[...(cause ? [cause] : []), ...rejections.data?.items ?? []]}
-          onClose={close} onDone={(of) => done(`Limit raised for ${title}`, () => endRaise(id, of))} />
-      )}
-      {doing === "suspend" && <Suspend id={id} onClose={close} onDone={() => done(`${title} suspended`, resume)} />}
+      {doing === "suspend" && <Suspend id={id} onClose={close} />}
     </div>
   );
 }

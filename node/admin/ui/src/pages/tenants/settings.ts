@@ -1,0 +1,44 @@
+import { api, ApiError, asSeen, ok, type Schema } from "../../api/client";
+import { follow, useLoad, type Load } from "../../kit";
+
+export type Tenant = Schema<"Tenant">;
+
+/** A merge patch of a tenant: undefined leaves a member as it is, and null removes it. */
+export type Patch = Record<string, unknown>;
+
+/** Follows the settings of a tenant. They are empty, and have no revision, if nobody has set it up. */
+export function useSettings(id: string): Load<Tenant> {
+  return useLoad(async (signal) => {
+    try {
+      return await ok(api.GET("/api/v1/tenants/{id}", { params: { path: { id } }, signal }));
+    } catch (error) {
+      if (error instanceof ApiError && error.status === 404) return {};
+      throw error;
+    }
+  }, [id], { every: follow });
+}
+
+/** Follows the use and the limits of a tenant, also those of its keys. They never lag behind the settings that a form sends back. */
+export function useUsage(id: string, settings: Tenant | undefined): Load<Schema<"TenantUsage">> {
+  return useLoad((signal) => ok(api.GET("/api/v1/tenants/{id}/usage", { params: { path: { id }, query: { keys: true } }, signal })),
+    [id, settings?.revision], { every: follow });
+}
+
+export function isEmpty(patch: Patch): boolean {
+  return Object.values(patch).every((value) => value === undefined);
+}
+
+/** Changes a tenant, unless somebody has changed it since it was seen. */
+export function patchTenant(id: string, seen: Tenant, body: Patch): Promise<Tenant> {
+  return ok(api.PATCH("/api/v1/tenants/{id}", { params: { path: { id } }, headers: asSeen(seen.revision), body }));
+}
+
+/** The merge patch that turns one value into another. */
+export function difference(from: unknown, to: unknown): unknown {
+  if (!isObject(from) || !isObject(to)) return to ?? null;
+  return Object.fromEntries(Object.keys({ ...from, ...to }).map((name) => [name, difference(from[name], to[name])]));
+}
+
+function isObject(value: unknown): value is Patch {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
