@@ -48,12 +48,12 @@ var adminImports = map[string][]string{
 	"api": nil, "ui": nil,
 	"alertapi": nil, "auditapi": nil, "clusterapi": nil, "configapi": nil, "domainapi": nil, "logapi": nil,
 	"sessionapi":  nil,
-	"banapi":      {"logapi"},              // a preview counts requests in the logs
-	"firewallapi": {"logapi"},              // a false alarm is compared with the logs
-	"tenantref":   {"logapi"},              // the logs know tenants and their tiers
-	"liveapi":     {"configapi"},           // traffic is listed by route
-	"usageapi":    {"logapi", "tenantref"}, // usage is split by the logs
-	"tenantapi":   {"tenantref"},
+	"banapi":      {"logapi"},                 // a preview counts requests in the logs
+	"firewallapi": {"logapi"},                 // a false alarm is compared with the logs
+	"tenantref":   {"logapi"},                 // the logs know tenants and their tiers
+	"liveapi":     {"configapi"},              // traffic is listed by route
+	"usageapi":    {"logapi", "tenantref"},    // usage is split by the logs
+	"tenantapi":   {"tenantref", "usageapi"},  // a dry run compares new limits with their use
 	"keyapi":      {"tenantapi", "tenantref"}, // a key's limit is raised like a tenant's
 	"selfservice": {"domainapi", "keyapi", "logapi", "tenantref", "ui", "usageapi"},
 }

@@ -11,7 +11,10 @@ import (
 
 func acmesStatus(w *world) string { return w.status("/api/items", w.as("acme")) }
 
-func acmesChat(w *world) string { return w.status("/chat", w.as("acme")) }
+// acmesChat sends a POST, because a budget does not reject a GET.
+func acmesChat(w *world) string {
+	return strconv.Itoa(w.Client(w.t).Post("/chat", w.as("acme"), testkit.JSON(object{"max_tokens": 1})).Status)
+}
 
 // acmeHas returns a probe of whether a request of acme to a path meets a rate limit, as RateLimit-Policy begins it.
 func acmeHas(path, policy string) func(*world) string {

@@ -27,9 +27,6 @@ func TestUIChangesATenant(t *testing.T) {
 	// another host.
 	const odd = `<img src=//example.com/x onerror=alert(1)>`
 	p.Click("New tenant")
-	p.Fill("ID", "acme") // it has no settings, but sends requests
-	p.Click("Create")
-	p.Sees("exists already", "View or change this tenant")
 	p.Fill("ID", "globex")
 	p.Fill("Name", odd)
 	p.Click("Create")
@@ -46,6 +43,12 @@ func TestUIChangesATenant(t *testing.T) {
 	p.Click("Limits")
 	p.Sees("No changes yet")
 	p.Accessible()
+	p.Click("All tenants")
+	p.Click("New tenant")
+	p.Fill("ID", "acme") // it has no settings, but sends requests
+	p.Click("Create")
+	p.Sees("exists already")
+	p.Click("View or change this tenant")
 
 	p.Click("Change limits")
 	p.Fill("Requests", "5")

@@ -49,10 +49,10 @@ function SettingsForm({ id, tenant, patchOf, done, onClose, children }: ChangePr
 
 /** The patch of a limit from the values of LimitFields. A blank size removes the limit. */
 function ownLimit(values: Values, edited: Edited): unknown {
-  if (!edited("requests", "budget", "per")) return undefined;
   const limit = budgetOf(values) ?? limitOf(values);
-  if (!limit && !edited("requests", "budget")) throw new Error("A window applies only to a number of your own. Enter one too.");
-  return limit ?? null;
+  if (edited("requests", "budget") || (limit && edited("per"))) return limit ?? null;
+  if (edited("per") && !edited("tier")) throw new Error("Enter a number for this window.");
+  return undefined;
 }
 
 /** Sets a tenant's tier and its own quota. */
