@@ -20,6 +20,7 @@ export function draft<Body>(build: () => Body): Body | undefined {
 
 /** The gateway's report of how a change would leave a tenant's limits. */
 export function Preview<Body>({ id, body, tryOut }: { id: string; body: Body | undefined; tryOut: (body: Body) => Promise<Tenant> }) {
+  const typed = JSON.stringify(body);
   const load = useLoad(async () => {
     try {
       return body && (await tryOut(body)).effects;
@@ -27,7 +28,8 @@ export function Preview<Body>({ id, body, tryOut }: { id: string; body: Body | u
       if (error instanceof ApiError && !error.passing) return undefined; // saving reports it at its field
       throw error;
     }
-  }, [JSON.stringify(body)]);
+    // eslint-disable-next-line react-hooks/exhaustive-deps -- both are new in each render; typed says when the call changes
+  }, [typed]);
   if (load.error) return <Failure error={load.error} retry={load.reload} />;
   const effects = load.data ?? [];
   const quota = effects.find((e) => e.name === "tenant" && !e.unit);

@@ -48,7 +48,7 @@ export function OneTenant({ id }: { id: string }) {
   const t = tenant.data;
   const usage = useUsage(id, t);
   useIdInAddress(usage.data?.tenant === id ? undefined : usage.data?.tenant);
-  const seen = useLoad((signal) => ok(api.GET("/api/v1/usage", { params: { query: { tenant: id } }, signal })), [id, t?.revision], { every: 10_000 });
+  const seen = useLoad((signal) => ok(api.GET("/api/v1/usage", { params: { query: { tenant: id } }, signal })), [id], { every: 10_000 });
   const listed = seen.data && (seen.data.items[0] ?? null);
   const name = t?.name ?? usage.data?.token_name;
   const title = name ?? id;
