@@ -25,9 +25,14 @@ export function Dialog({ title, onClose, keep = false, children }: DialogProps) 
     if (!shown) return;
     const dialog = box.current;
     const before = document.activeElement;
+    const focused = at.current;
     dialog?.showModal();
-    at.current?.focus();
-    dialogs.set([...dialogs.get(), id]);
+    // After a sign-in, a question inside this dialog has opened first. It must be on top again.
+    const inner = dialog?.querySelector<HTMLDialogElement>("dialog[open]");
+    inner?.close();
+    inner?.showModal();
+    focused?.focus();
+    dialogs.set(inner ? [id, ...dialogs.get()] : [...dialogs.get(), id]);
     return () => {
       dialogs.set(dialogs.get().filter((other) => other !== id));
       dialog?.close();

@@ -48,7 +48,9 @@ export function Form({ submit, onSubmit, existing, onInput, onCancel, look = "ma
   const shown = (fault: Fault) => [...claimed.current].some(([pointer, n]) => n > 0 && concerns(fault, pointer));
 
   useEffect(() => {
-    if (error) form.current?.querySelector<HTMLElement>("[aria-invalid=true]")?.focus();
+    if (!error) return;
+    form.current?.lastElementChild?.scrollIntoView({ block: "nearest" }); // a long form may hide the error above its buttons
+    form.current?.querySelector<HTMLElement>("[aria-invalid=true]")?.focus();
   }, [error]);
 
   const send = async (event: Event) => {
@@ -105,6 +107,8 @@ interface FieldProps {
   help?: ComponentChildren;
   /** whole: a whole number, which whole() reads. */
   type?: "text" | "whole" | "password" | "datetime-local" | "area";
+  /** The whole number may also be 0. */
+  zero?: boolean;
   /** Makes the field a choice. Each option has a value and a label. */
   options?: readonly (readonly [string, string])[];
   value?: string | number | undefined;
@@ -115,7 +119,7 @@ interface FieldProps {
 }
 
 /** A labelled input with its help and the faults that the API reports for it. */
-export function Field({ label, name, pointer = `#/${name}`, help, type = "text", options, value, onInput, autoFocus, ...rest }: FieldProps) {
+export function Field({ label, name, pointer = `#/${name}`, help, type = "text", zero = false, options, value, onInput, autoFocus, ...rest }: FieldProps) {
   const { faults, claim } = useContext(Context);
   const id = useId();
   const box = useRef<HTMLInputElement & HTMLSelectElement & HTMLTextAreaElement>(null);
@@ -134,7 +138,8 @@ export function Field({ label, name, pointer = `#/${name}`, help, type = "text",
     },
     onInput: (e: Event) => {
       const input = e.currentTarget as HTMLInputElement;
-      input.setCustomValidity(type === "whole" && input.value && !whole(input.value) ? `“${label}” must be a whole number above zero, such as 500.` : "");
+      const valid = type !== "whole" || !input.value || whole(input.value) || (zero && input.value.trim() === "0");
+      input.setCustomValidity(valid ? "" : `“${label}” must be a whole number${zero ? "" : " above zero"}, such as 500.`);
       onInput?.(input.value);
     },
   };
