@@ -43,7 +43,7 @@ func TestUsageReportsKeepToTheDocument(t *testing.T) {
 	get("tenant=", http.StatusUnprocessableEntity, "tenant") // and not the usage of all tenants
 	h := get("format=csv&month=2026-11&tenant=a%22%0Ab", http.StatusOK, "0,0,0,0,0,0.5")
 	if name := h.Get("Content-Disposition"); h.Get("Sluice-Usage-Notes") != "1" ||
-		name != "attachment; filename*=utf-8''a%22%0Ab-usage-2026-11-01-2026-12-01.csv" {
+		name != "attachment; filename*=utf-8''a%22%0Ab-usage-2026-11-01-2026-11-30.csv" {
 		t.Errorf("the file has the header %v", h)
 	}
 	failure = usage.ErrTooLarge

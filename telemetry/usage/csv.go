@@ -68,6 +68,16 @@ func (r *Report) Figures(s *Sums) []string {
 	return figures
 }
 
+// scope returns the columns that say whose usage the report has and of which range, and their values.
+func (r *Report) scope() (columns, values []string) {
+	columns = []string{"from", "to"}
+	values = []string{r.From.Format(hourLayout), r.To.Format(hourLayout)}
+	if r.Tenant == "" || slices.Contains(r.By, "tenant") {
+		return columns, values
+	}
+	return append(columns, "tenant"), append(values, csvText(r.Tenant))
+}
+
 // WriteCSV writes the report as RFC 4180 specifies. The last line has the totals.
 func (r *Report) WriteCSV(to io.Writer) error {
 	w := bufio.NewWriter(to) // it keeps the first error for Flush
@@ -77,7 +87,8 @@ func (r *Report) WriteCSV(to io.Writer) error {
 	for i := range columns {
 		columns[i] = csvText(columns[i])
 	}
-	line(columns)
+	scopeColumns, scope := r.scope()
+	line(columns, []string{"served"}, scopeColumns)
 	names := make([]string, len(r.By))
 	if len(names) > 0 {
 		for i := range r.Rows {
@@ -87,12 +98,12 @@ func (r *Report) WriteCSV(to io.Writer) error {
 					names[j] = csvText(name)
 				}
 			}
-			line(names, r.csvFigures(&r.Rows[i].Sums))
+			line(names, r.csvFigures(&r.Rows[i].Sums), scope)
 		}
 		clear(names)
 		names[0] = "total"
 	}
-	line(names, r.csvFigures(&r.Total))
+	line(names, r.csvFigures(&r.Total), scope)
 	return w.Flush()
 }
 
@@ -104,7 +115,7 @@ func (r *Report) csvFigures(s *Sums) []string {
 	for i := range figures {
 		figures[i] = csvNumber(figures[i])
 	}
-	return figures
+	return append(figures, strconv.FormatInt(s.Served(), 10))
 }
 
 // csvNumber never returns three decimals: where the point separates thousands, spreadsheets read 12.345 as 12345.

@@ -23,7 +23,7 @@ func TestAnInvoiceHasFixedColumnsAndNoTotals(t *testing.T) {
 		t.Errorf("got %q, %v\nwant %q", b.String(), err, want)
 	}
 	b.Reset()
-	if err := r.WriteCSV(&b); err != nil || !strings.Contains(b.String(), ",12.3450\r\n") {
+	if err := r.WriteCSV(&b); err != nil || !strings.Contains(b.String(), ",12.3450,") {
 		t.Errorf("three decimals in CSV: %q, %v", b.String(), err)
 	}
 }

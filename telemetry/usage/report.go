@@ -4,6 +4,7 @@ import "time"
 
 // Report is the result of a [Query].
 type Report struct {
+	Tenant   string    `json:"tenant,omitempty"` // if the report is about one
 	From     time.Time `json:"from"`
 	To       time.Time `json:"to"`
 	TimeZone string    `json:"time_zone"`

@@ -105,14 +105,17 @@ func TestAnHourThatComesTwiceHasTwoRows(t *testing.T) {
 func TestCSVHasAColumnForEachUnitAndTheTotals(t *testing.T) {
 	paid := request("acme", "/chat", now.Unix())
 	paid.Unit, paid.Cost = "USD", AmountOf(0.25)
-	r := tally(t, "by=day,route&tenant=acme", paid, paid, request("acme", "/a,b", now.Unix()), request("other", "/", now.Unix()))
+	r := tally(t, "by=day,route&tenant=acme&month=2026-12", paid, paid, request("acme", "/a,b", now.Unix()), request("other", "/", now.Unix()))
 	text, err := json.Marshal(r) // as the command line gets it
 	if r = new(Report); err != nil || json.Unmarshal(text, r) != nil {
 		t.Fatalf("%s: %v", text, err)
 	}
 	var b strings.Builder
-	const want = "\ufeffday,route,requests,refused,errors,bytes_in,bytes_out,cost,cost_USD\r\n" +
-		"2026-12-25,\"/a,b\",1,0,0,0,100,1,0\r\n2026-12-25,/chat,2,0,0,0,200,0,0.5\r\ntotal,,3,0,0,0,300,1,0.5\r\n"
+	r.Tenant = "acme"
+	const scope = ",2026-12-01T00:00Z,2027-01-01T00:00Z,acme\r\n"
+	const want = "\ufeffday,route,requests,refused,errors,bytes_in,bytes_out,cost,cost_USD,served,from,to,tenant\r\n" +
+		"2026-12-25,\"/a,b\",1,0,0,0,100,1,0,1" + scope + "2026-12-25,/chat,2,0,0,0,200,0,0.5,2" + scope +
+		"total,,3,0,0,0,300,1,0.5,3" + scope
 	if err := r.WriteCSV(&b); err != nil || b.String() != want {
 		t.Errorf("got %q, %v; want %q", b.String(), err, want)
 	}

@@ -87,6 +87,7 @@ func (g *Group) ServeReport(c *api.Call) error {
 	if err != nil {
 		return usageFailure(err)
 	}
+	report.Tenant = parameters.Get("tenant")
 	if api.IsTrue(parameters.Get("customers")) {
 		report.Tiers = map[string]string{}
 		for _, tenant := range report.Tenants() {
@@ -105,9 +106,10 @@ func (g *Group) ServeReport(c *api.Call) error {
 	if err != nil {
 		return err
 	}
-	name := fmt.Sprintf("usage-%s-%s.csv", report.From.Format(time.DateOnly), report.To.Format(time.DateOnly))
-	if tenant := c.Query("tenant"); tenant != "" {
-		name = tenant + "-" + name
+	lastDay := report.To.Add(-time.Second)
+	name := fmt.Sprintf("usage-%s-%s.csv", report.From.Format(time.DateOnly), lastDay.Format(time.DateOnly))
+	if report.Tenant != "" {
+		name = report.Tenant + "-" + name
 	}
 	c.W.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
 	c.W.Header().Set("Sluice-Usage-Notes", strconv.Itoa(len(report.Notes)))

@@ -328,7 +328,7 @@ func TestSelfServiceShowsTheTenantItsOwn(t *testing.T) {
 	if got, want := fmt.Sprint(limits.Items), "[{tenant month 3 3 0} {exports day 5 0 5}]"; got != want {
 		t.Errorf("the limits are %s, want %s", got, want)
 	}
-	const query = "by=day,endpoint,key&format=csv"
+	const query = "by=day,endpoint,key&format=csv&period=current"
 	own := p.call("GET", "/usage?"+query, nil, ann).Body
 	invoice := p.operate("GET", "/usage/report?tenant=acme&"+query, nil).Body
 	if !bytes.Equal(own, invoice) || !bytes.Contains(own, []byte("total,,,7,3,1,")) {

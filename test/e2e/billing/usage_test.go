@@ -138,12 +138,12 @@ func TestUsageIsReportedWithoutASetting(t *testing.T) {
 	client.Get("/items/200").Want(401)
 	p.awaitUsage(5)
 
-	until := time.Now().AddDate(0, 0, 2).Format(time.DateOnly)
-	want := fmt.Sprintf("\ufeffroute,endpoint,requests,refused,errors,bytes_in,bytes_out,cost\r\n"+
-		"'=export,/export/*,2,1,0,3,%d,10\r\nitems,\"GET /items/{id}\",3,0,1,0,15,2\r\ntotal,,5,1,1,3,%d,12\r\n",
-		refusal+5, refusal+20)
-	out, notes, _ := p.sluice("usage", "--tenant", "acme", "--from", since(), "--to", until, "--by", "route,endpoint", "-o", "csv")
-	file := admin.Get("/api/v1/usage/report?format=csv&tenant=acme&by=route,endpoint&from="+since(), testkit.Bearer(gateways.OperatorToken))
+	from, until := since(), time.Now().AddDate(0, 0, 2).Format(time.DateOnly)
+	want := fmt.Sprintf("\ufeffroute,endpoint,requests,refused,errors,bytes_in,bytes_out,cost,served,from,to,tenant\r\n"+
+		"'=export,/export/*,2,1,0,3,%[2]d,10,1,%[1]s\r\nitems,\"GET /items/{id}\",3,0,1,0,15,2,2,%[1]s\r\n"+
+		"total,,5,1,1,3,%[3]d,12,3,%[1]s\r\n", from+"T00:00Z,"+until+"T00:00Z,acme", refusal+5, refusal+20)
+	out, notes, _ := p.sluice("usage", "--tenant", "acme", "--from", from, "--to", until, "--by", "route,endpoint", "-o", "csv")
+	file := admin.Get("/api/v1/usage/report?format=csv&tenant=acme&by=route,endpoint&from="+from+"&to="+until, testkit.Bearer(gateways.OperatorToken))
 	if out != want || string(file.Body) != want || notes != "" {
 		t.Errorf("the command prints %q and %q, the API answers %q; want %q", out, notes, file.Body, want)
 	}

@@ -49,15 +49,20 @@ func (d *desk) downloadAMonth(t *testing.T) {
 	file := browser.Eval[string](d.Page, `new Promise(function saved(done) {
 		window.saved ? done(window.saved.text().then((text) => document.title + "\n" + text)) : setTimeout(saved, 20, done) })`)
 	d.done(t, "a month's usage per endpoint, as a file", 5)
-	want := "acme-usage-" + month.Format(time.DateOnly) + "-" + month.AddDate(0, 1, 0).Format(time.DateOnly) + ".csv\n" +
-		"endpoint,requests,refused,errors,bytes_in,bytes_out,cost,cost_USD\n" +
-		"\"GET /shop/items\",40600,4060,0,0,41574400,36540,0\n\"POST /ask\",5600,0,700,0,0,0,3.5\n" +
-		"total,46200,4060,700,0,41574400,36540,3.5\n"
+	next := month.AddDate(0, 1, 0)
+	scope := "," + month.Format(time.DateOnly) + "T00:00Z," + next.Format(time.DateOnly) + "T00:00Z,acme\n"
+	want := "acme-usage-" + month.Format(time.DateOnly) + "-" + next.AddDate(0, 0, -1).Format(time.DateOnly) + ".csv\n" +
+		"endpoint,requests,refused,errors,bytes_in,bytes_out,cost,cost_USD,served,from,to,tenant\n" +
+		"\"GET /shop/items\",40600,4060,0,0,41574400,36540,0,36540" + scope +
+		"\"POST /ask\",5600,0,700,0,0,0,3.5,4900" + scope + "total,46200,4060,700,0,41574400,36540,3.5,41440" + scope
 	if got := strings.ReplaceAll(file, "\r", ""); got != want {
 		t.Errorf("the file is\n%s\nwant\n%s", got, want)
 	}
 	d.Accessible()
 	browser.Picture(t, d.Page, "job-usage")
+
+	d.Go("/ui/tenants/acme?tab=usage&period=dates&first=2026-11-05&last=2026-11-04")
+	d.Sees("“Last day” is before “First day”.")
 
 	// Addresses from before the page had tabs show the same part of it.
 	d.Go("/ui/tenants/acme?period=" + month.Format("2006-01"))

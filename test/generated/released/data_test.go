@@ -117,9 +117,22 @@ func keyIn(t *testing.T, dir, file string) testkit.Option {
 func wantOutput(t *testing.T, g *testkit.Gateway, command, file string) {
 	t.Helper()
 	want := readFile(t, g.Dir, file)
-	if out, _, code := cli.Run(t, append(strings.Fields(command), "-c", g.Config)...); code != 0 || out != want {
+	out, _, code := cli.Run(t, append(strings.Fields(command), "-c", g.Config)...)
+	if filepath.Ext(file) == ".csv" { // new columns follow those of the release
+		out = firstColumns(out, strings.Count(want, ",")/strings.Count(want, "\n")+1)
+	}
+	if code != 0 || out != want {
 		t.Errorf("%s: exit %d, %s\nwant %s", command, code, out, want)
 	}
+}
+
+// firstColumns cuts a CSV, whose cells have no commas, to n columns.
+func firstColumns(csv string, n int) (cut string) {
+	for line := range strings.Lines(csv) {
+		cells := strings.Split(strings.TrimSuffix(line, "\r\n"), ",")
+		cut += strings.Join(cells[:min(n, len(cells))], ",") + "\r\n"
+	}
+	return cut
 }
 
 func checkLogs(t *testing.T, dir string) {

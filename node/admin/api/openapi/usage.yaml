@@ -138,6 +138,7 @@ components:
       required: [from, to, time_zone, by, rows, total, late, notes]
       additionalProperties: false
       properties:
+        tenant: {type: string, description: "Its id, if the report is about one tenant."}
         from: {type: string, format: date-time}
         to: {type: string, format: date-time}
         time_zone: {type: string}

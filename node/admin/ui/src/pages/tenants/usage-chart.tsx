@@ -46,7 +46,7 @@ function measures(r: Report): Measure[] {
 const most = 762;
 
 /** The dates of a report. Its times have the offset of its zone, so they begin with the date there. */
-function dates(r: Report): string[] {
+export function dates(r: Report): string[] {
   const dayMS = 86_400_000;
   const end = Date.parse(r.to.slice(0, 10)) + (r.to.includes("T00:00") ? 0 : dayMS);
   const n = Math.min((end - Date.parse(r.from.slice(0, 10))) / dayMS, most);

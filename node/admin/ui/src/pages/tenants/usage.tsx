@@ -1,8 +1,8 @@
 import { useId, useMemo } from "preact/hooks";
 import { useQuery } from "../../address";
-import { api, ok, type Schema } from "../../api/client";
+import { api, ApiError, ok, type Schema } from "../../api/client";
 import { Action, bytes, Choice, download, exact, Icon, Loaded, Name, Switch, useLoad } from "../../kit";
-import { amount, costTitle, Days } from "./usage-chart";
+import { amount, costTitle, dates, Days } from "./usage-chart";
 
 type Report = Schema<"UsageReport">;
 type Sums = Schema<"UsageSums">;
@@ -32,6 +32,14 @@ function dayAfter(date: string): string {
   return Number.isNaN(next.getTime()) ? date : next.toISOString().slice(0, 10);
 }
 
+/** The API's fault of a range, in the words of the fields. */
+function rangeError(error: Error | undefined): Error | undefined {
+  const detail = error instanceof ApiError ? error.faults[0]?.detail : undefined;
+  if (detail?.startsWith("must be after from")) return new ApiError(422, "Invalid period", "“Last day” is before “First day”.");
+  if (detail === "is in the future") return new ApiError(422, "Invalid period", "“First day” is in the future.");
+  return error;
+}
+
 /** What a tenant has used in a month or between two dates, as invoices need it. */
 export function UsageReport({ tenant }: { tenant: string }) {
   const [{ period = "", first, last, per = "endpoint" }, setQuery] = useQuery();
@@ -48,7 +56,7 @@ export function UsageReport({ tenant }: { tenant: string }) {
   }, [query], { every: 60_000 });
   const save = async (of: typeof query, r: Report) => {
     const text = await ok(api.GET("/api/v1/usage/report", { params: { query: { ...of, format: "csv" } }, parseAs: "text" }));
-    download(`${tenant}-usage-${r.from.slice(0, 10)}-${r.to.slice(0, 10)}.csv`, text);
+    download(`${tenant}-usage-${r.from.slice(0, 10)}-${dates(r).at(-1) ?? ""}.csv`, text);
   };
   const shown = usage.error ? undefined : usage.data; // figures of another period would mislead
   return (
@@ -62,7 +70,7 @@ export function UsageReport({ tenant }: { tenant: string }) {
         <Choice name="per" label="Group by" options={dimensions} />
         {shown && <Action disabled={shown.query !== query} run={() => save(shown.query, shown.table)}><Icon name="download" /> Download CSV</Action>}
       </header>
-      <Loaded of={{ ...usage, data: shown }} lines={6}>
+      <Loaded of={{ ...usage, data: shown, error: rangeError(usage.error) }} lines={6}>
         {({ days, table }) => (
           <>
             {table.total.requests > 0 ? <><Days report={days} /><Rows report={table} /><Tokens of={table.total} /></> : <p class="tenant-quiet">No requests in this period.</p>}
@@ -85,7 +93,7 @@ function Day({ name, label }: { name: string; label: string }) {
   return (
     <div class="filter">
       <label for={id}>{label}</label>
-      <input id={id} type="date" min="1970-01-01" value={query[name] ?? ""} onChange={(e) => {
+      <input id={id} type="date" min="1970-01-01" max="2999-12-30" value={query[name] ?? ""} onChange={(e) => {
         if (e.currentTarget.validity.valid) setQuery({ [name]: e.currentTarget.value }); // not while the year is being typed
       }} />
     </div>
