@@ -122,7 +122,7 @@ func (k sessionKind) list(c *api.Call) error {
 func (k sessionKind) endOne(c *api.Call) error {
 	id := c.Path("id")
 	c.SetSubject(k.name, id)
-	found, _ := k.end(c, sessionFilter{id: id})
+	found, missing := k.end(c, sessionFilter{id: id})
 	if len(found) == 0 {
 		return api.NotFound("session", id)
 	}
@@ -130,6 +130,9 @@ func (k sessionKind) endOne(c *api.Call) error {
 	c.RecordChange(k.name, id, sessionFilter{Tenant: was.Tenant, Subject: was.Subject, Application: was.App}, nil)
 	if err := endsSaved(k.store); err != nil {
 		return err
+	}
+	if len(missing) > 0 {
+		c.Warn("These nodes have not confirmed the end of the session: " + api.ASCIIOnly(api.Listed(missing)) + ".")
 	}
 	return c.NoContent()
 }

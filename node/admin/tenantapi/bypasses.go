@@ -2,6 +2,7 @@ package tenantapi
 
 import (
 	"log/slog"
+	"slices"
 	"time"
 
 	"sluice/cluster/replicated"
@@ -58,6 +59,10 @@ func (g *Group) startBypass(c *api.Call, body bypassBody) error {
 	id := c.NewID()
 	if made, there := g.Bypasses.Find(id).(Bypass); there {
 		return c.RespondToRepeat(made, made.Tenant == body.Tenant && made.Route == body.Route)
+	}
+	sameScope := func(b Bypass) bool { return b.Tenant == body.Tenant && b.Route == body.Route }
+	if c.MustNotExist() && slices.ContainsFunc(g.Bypasses.List(), sameScope) {
+		return api.Exists("A bypass for these requests is in force.")
 	}
 	return g.Bypasses.Start(c, Bypass{
 		ID: id, Tenant: body.Tenant, Route: body.Route, Reason: body.Reason, By: c.By.Name,

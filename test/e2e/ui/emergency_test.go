@@ -107,6 +107,7 @@ func (e *emergency) bypassLimits(t *testing.T) {
 	e.closeToasts()
 	browser.Picture(t, e.Page, "bypasses")
 	e.Click("End")
+	e.Click("End now")
 	e.Sees("No bypasses", "Bypass ended")
 	e.awaitStatus(t, "/search", 429)
 	e.closeToasts()

@@ -174,6 +174,7 @@ func TestUIShowsEmergencies(t *testing.T) {
 
 	p.Resize(browser.Desktop)
 	p.Click("End bypass")
+	p.Click("End now")
 	p.Gone("Rate limits are bypassed")
 }
 

@@ -72,4 +72,20 @@ func TestUISignsInByEachWay(t *testing.T) {
 	}
 	browser.Open(t, strings.TrimSpace(link)).Sees("bootstrap (admin)")
 	browser.Open(t, strings.TrimSpace(link)).Sees("This link has been used")
+
+	// A sign-in that fails in another tab leaves the form of an ended session as it is.
+	p.Go("/ui/bypasses")
+	p.Click("Start bypass")
+	p.Fill("Reason", "Incident 7")
+	browser.Eval[int](p, `fetch("/api/v1/session", {method: "DELETE"}).then(r => r.status)`)
+	p.Sees("Your session has ended")
+	browser.Eval[any](p, `void (window.tab = open("/ui/signin?state=x&error=temporarily_unavailable"))`)
+	testkit.Await(t, "the other tab has failed", func() bool {
+		return browser.Eval[bool](p, `!!tab.document.body?.textContent.includes("temporarily_unavailable")`)
+	})
+	browser.Eval[any](p, `tab.close()`)
+	p.Fill("Token", strings.TrimSpace(string(text)))
+	p.Click("Sign in")
+	p.Click("Bypass for everybody")
+	p.Sees("Reason: “Incident 7”")
 }

@@ -26,6 +26,7 @@ paths:
       x-role: operator
       tags: [bypasses]
       parameters:
+        - {name: If-None-Match, in: header, description: "*: return 412 if a bypass with the same tenant and route is in force.", schema: {type: string, enum: ["*"]}}
         - {name: Idempotency-Key, in: header, description: "A text of the caller's choice. The same call again creates no second bypass. While the first one lasts, it is returned with 200.", schema: {type: string, maxLength: 200}}
       requestBody:
         required: true

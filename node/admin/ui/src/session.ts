@@ -40,6 +40,8 @@ export function presence(): [string, string][] {
   return Date.now() - touched > 60_000 ? [["X-Sluice-Idle", "true"]] : [];
 }
 
+const unreachable = "Cannot reach the gateway. It may be restarting, or your connection may be down.";
+
 async function call<T>(method: string, path: string, body?: object): Promise<T | undefined> {
   let response: Response;
   try {
@@ -49,13 +51,14 @@ async function call<T>(method: string, path: string, body?: object): Promise<T |
       ...(body && { body: JSON.stringify(body) }),
     });
   } catch {
-    throw new Error("Cannot reach the gateway. It may be restarting, or your connection may be down.");
+    throw new Error(unreachable);
   }
   if (response.status === 204) return undefined;
-  const result = (await response.json()) as unknown;
+  const result = (await response.json().catch(() => undefined)) as unknown;
+  if (result === undefined) throw new Error(unreachable); // a balancer has sent its own error page
   if (response.ok) return result as T;
   const problem = result as components["schemas"]["Problem"];
-  throw new Error(problem.detail ?? problem.title);
+  throw new Error(problem.errors?.[0]?.detail ?? problem.detail ?? problem.title);
 }
 
 function take(session: Session | undefined): void {
@@ -100,9 +103,14 @@ export async function providerLogin(): Promise<string> {
   return result?.url ?? "";
 }
 
-export async function signOut(): Promise<void> {
+/** Ends the session at the gateway. Other tabs keep their pages, with all that is typed in them. */
+export async function endSession(): Promise<void> {
   const result = await call<{ url: string }>("DELETE", "/api/v1/session");
   providerLogout.set(result?.url ?? "");
+}
+
+export async function signOut(): Promise<void> {
+  await endSession();
   leave();
   tabs.postMessage("ended");
 }

@@ -3,7 +3,7 @@ import { useMemo } from "preact/hooks";
 import { useHref } from "../address";
 import { api, ok } from "../api/client";
 import { Action, Icon, Time, useLoad } from "../kit";
-import { endBypass } from "../pages/bypasses/start";
+import { EndBypass } from "../pages/bypasses/start";
 import { Person } from "../pages/operators/person";
 import { useFresh } from "../pages/security/changes";
 import { lowering, type Firewall, type StoredRule } from "../pages/security/modes";
@@ -27,7 +27,7 @@ export function Emergencies() {
     <aside class="emergencies" aria-label="Emergency measures in force">
       {bypassed.map((b) => (
         <Measure key={b.id} title={<>Rate limits are bypassed for <Scope of={b} /></>}
-          action={may("operator") && <Action run={() => endBypass(b)}><span>End<span class="minor"> bypass</span></span></Action>}>
+          action={may("operator") && <EndBypass label="End bypass" bypass={b} />}>
           <Details {...b} />
         </Measure>
       ))}

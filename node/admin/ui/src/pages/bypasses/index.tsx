@@ -1,23 +1,23 @@
 import { useState } from "preact/hooks";
 import { api, ok, type Schema } from "../../api/client";
-import { Action, Empty, Table, Time } from "../../kit";
+import { Empty, follow, Table, Time } from "../../kit";
 import { may } from "../../session";
-import { useStore } from "../../store";
-import { Person } from "../operators/person";
-import { changes } from "../security/changes";
+import { Person, usePeople } from "../operators/person";
 import { TenantName } from "../tenants/name";
-import { endBypass, StartBypass } from "./start";
+import { EndBypass, StartBypass } from "./start";
 
 /** The bypasses of rate limits that are in force. */
 export function Bypasses() {
   const [starting, setStarting] = useState(false);
+  const people = usePeople();
   return (
     <>
       <header class="tenants-head">
         <h1>Bypasses</h1>
         {may("operator") && <button type="button" class="main" onClick={() => setStarting(true)}>Start bypass</button>}
       </header>
-      <Table<Schema<"Bypass">> name="bypasses" deps={[useStore(changes)]} every={10_000} id={(b) => b.id}
+      <Table<Schema<"Bypass">> name="bypasses" deps={[]} every={follow} id={(b) => b.id}
+        more={[["Started", (b) => b.since], ["Operator's name", (b) => people.get(b.by) ?? b.by], ["ID", (b) => b.id]]}
         load={({ limit, after }, signal) => ok(api.GET("/api/v1/bypasses", { params: { query: { limit, after } }, signal }))}
         empty={
           <Empty title="No bypasses">
@@ -30,7 +30,7 @@ export function Bypasses() {
           { title: "Reason", cell: (b) => <bdi>{b.reason}</bdi>, text: (b) => b.reason, minor: true },
           { title: "Started by", cell: (b) => <Person name={b.by} />, text: (b) => b.by, minor: true },
           { title: "Ends", cell: (b) => <Time at={b.until} as="ago" />, text: (b) => b.until },
-          { title: "", cell: (b) => may("operator") && <Action run={() => endBypass(b)}>End</Action> },
+          { title: "", cell: (b) => may("operator") && <EndBypass label="End" bypass={b} /> },
         ]} />
       {starting && <StartBypass onClose={() => setStarting(false)} />}
     </>

@@ -27,7 +27,7 @@ interface Provider {
 /** Who operates the gateway, and how somebody gets a role. */
 export function Operators() {
   const href = useHref();
-  const seen = useLoad((signal) => ok(api.GET("/api/v1/operators", { signal })), []);
+  const seen = useLoad((signal) => ok(api.GET("/api/v1/operators", { signal })), [], { every: 60_000 });
   const config = useLoad((signal) => ok(api.GET("/api/v1/config", { params: { query: { format: "json" } }, signal })), []);
   return (
     <>

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { useHref, useQuery } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import { Action, Empty, exact, Filters, Find, Name, Table, Time, toast, type Column } from "../../kit";
+import { Ask, Empty, exact, Filters, Find, Name, Table, Time, toast, type Column } from "../../kit";
 import { may } from "../../session";
 import { TenantName } from "../tenants/name";
 
@@ -21,21 +21,13 @@ export function Sessions() {
 interface UserSessionsProps {
   /** undefined: all tenants. */
   tenant?: string;
-  /** A change loads the sessions again. */
-  turn?: number;
   onTotal: (total: number) => void;
 }
 
 /** Sessions of users, with a search by e-mail address. */
-export function UserSessions({ tenant, turn, onTotal }: UserSessionsProps) {
+export function UserSessions({ tenant, onTotal }: UserSessionsProps) {
   const [{ q }] = useQuery();
   const href = useHref();
-  const [ended, setEnded] = useState<string>();
-  const end = async (id: string) => {
-    await ok(api.DELETE("/api/v1/sessions/{id}", { params: { path: { id } } }));
-    toast("Session ended");
-    setEnded(id);
-  };
   const ofTenant: Column<Session> = {
     title: "Tenant", text: (s) => s.tenant,
     cell: (s) => s.tenant && <a href={href("/tenants", s.tenant)}><TenantName id={s.tenant} /></a>,
@@ -55,12 +47,16 @@ export function UserSessions({ tenant, turn, onTotal }: UserSessionsProps) {
     { title: "IP address", minor: true, cell: (s) => <span title={s.user_agent}>{s.address}</span>, text: (s) => s.address },
     { title: "Started", sort: "began", minor: true, cell: (s) => <Time at={s.began} as="ago" />, text: (s) => s.began },
     { title: "Last used", minor: !tenant, cell: (s) => <Time at={s.last_seen} as="ago" />, text: (s) => s.last_seen },
-    { title: "", number: true, cell: (s) => may("operator") && <Action run={() => end(s.id)}>End</Action> },
+    { title: "", number: true, cell: (s) => may("operator") && <EndSession session={s} /> },
   ];
   return (
     <>
       <Filters><Find name="q" label="Email or subject" /></Filters>
-      <Table name="sessions" columns={columns} id={(s) => s.id} deps={[q, tenant, turn, ended]} order="-began" every={15_000}
+      <Table name="sessions" columns={columns} id={(s) => s.id} deps={[q, tenant]} order="-began" every={15_000}
+        more={[
+          ...(tenant ? [["Tenant", () => tenant] as const] : []),
+          ["Subject", (s) => s.subject], ["Ends", (s) => s.until], ["User agent", (s) => s.user_agent], ["ID", (s) => s.id],
+        ]}
         load={async ({ sort, ...page }, signal) => {
           const query = { ...page, sort: sort === "began" ? "began" as const : "-began" as const, ...(q && { q }), ...(tenant && { tenant }) };
           const result = await ok(api.GET("/api/v1/sessions", { params: { query }, signal }));
@@ -73,5 +69,17 @@ export function UserSessions({ tenant, turn, onTotal }: UserSessionsProps) {
           </Empty>
         )} />
     </>
+  );
+}
+
+function EndSession({ session: { id, subject, display_name: name = subject } }: { session: Session }) {
+  const end = async () => {
+    await api.DELETE("/api/v1/sessions/{id}", { params: { path: { id } } });
+    toast("Session ended");
+  };
+  return (
+    <Ask label="End" title={`End this session of ${name}?`} submit="End session" run={end}>
+      <p>This logs the user out in that browser and closes its WebSockets. The user can log in again.</p>
+    </Ask>
   );
 }

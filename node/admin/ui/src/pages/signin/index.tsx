@@ -1,7 +1,7 @@
 import { useLocation } from "preact-iso";
 import { useEffect, useState } from "preact/hooks";
 import { Action, Field, Form, Skeleton } from "../../kit";
-import { away, login, look, operator, providerLogin, providerLogout, signIn, signOut } from "../../session";
+import { away, endSession, login, look, operator, providerLogin, providerLogout, signIn } from "../../session";
 import { useStore } from "../../store";
 import "./signin.css";
 
@@ -88,7 +88,7 @@ async function arrive(route: (url: string, replace?: boolean) => void): Promise<
     route(next.startsWith("/ui/") ? next : "/ui/", true);
   } catch (error) {
     await look().catch(() => undefined); // loads the other ways to sign in
-    if (!operator.get()) await signOut().catch(() => undefined); // to log in as somebody else at the provider
+    if (!operator.get()) await endSession().catch(() => undefined); // to log in as somebody else at the provider
     throw error;
   }
 }

@@ -1,5 +1,5 @@
 import { api, ApiError, ok, type Schema } from "../../api/client";
-import { Action, Badge, exact, Failure, Time, toast, useLoad, type State } from "../../kit";
+import { Ask, Badge, exact, Failure, Time, toast, toastError, useLoad, type State } from "../../kit";
 import { may } from "../../session";
 import { amount } from "./usage-chart";
 
@@ -20,10 +20,10 @@ export function NotExported({ tenant }: { tenant: string }) {
   const waiting = useLoad((signal) => ok(api.GET("/api/v1/usage/waiting", { params: { query: { tenant } }, signal })), [tenant], { every: 15_000 });
   const send = async () => {
     const left = await ok(api.POST("/api/v1/usage:send", { body: { tenant } }));
-    waiting.reload();
-    if (left.missing.length > 0) throw new Error(`Recent usage from ${left.missing.join(", ")} was not exported.`);
-    if (left.waiting.some((w) => w.reason !== "next_round")) throw new Error("Some usage was not exported. See the table for details.");
-    toast("Usage exported");
+    // The call has succeeded. An exception would make the next attempt a repeat of this one.
+    if (left.missing.length > 0) toastError(`Recent usage from ${left.missing.join(", ")} was not exported.`);
+    else if (left.waiting.some((w) => w.reason !== "next_round")) toastError("Some usage was not exported. See the table for details.");
+    else toast("Usage exported");
   };
   const usageIsOff = waiting.error instanceof ApiError && waiting.error.status === 409; // the report says so
   if (waiting.error && !usageIsOff) return <Failure error={waiting.error} retry={waiting.reload} />;
@@ -31,7 +31,14 @@ export function NotExported({ tenant }: { tenant: string }) {
   if (items.length === 0) return null;
   return (
     <section class="tenant-part">
-      <header><h2>Waiting for export</h2>{may("operator") && <Action run={send}>Export now</Action>}</header>
+      <header>
+        <h2>Waiting for export</h2>
+        {may("operator") && (
+          <Ask label="Export now" title="Export this usage now?" submit="Export" run={send}>
+            <p>The tenant's waiting usage is sent to the billing systems. It cannot be taken back.</p>
+          </Ask>
+        )}
+      </header>
       <div class="tenant-scroll" tabIndex={0} role="region" aria-label="Usage waiting for export">
         <table class="tenant-lines">
           <thead>

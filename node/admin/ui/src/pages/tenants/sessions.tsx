@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { api, ok, type Schema } from "../../api/client";
-import { Action, Badge, Dialog, exact, Few, Field, Form, Loaded, Time, toast, useLoad } from "../../kit";
+import { Ask, Badge, Dialog, exact, Few, Field, Form, Loaded, Time, toast, toastError, useLoad } from "../../kit";
 import { may } from "../../session";
 import { UserSessions } from "../sessions";
 import { useTenantName } from "./name";
@@ -11,13 +11,12 @@ type Session = Schema<"BrowserSession">;
 export function TenantSessions({ tenant }: { tenant: string }) {
   const [asking, setAsking] = useState(false);
   const [total, setTotal] = useState(0);
-  const [turn, setTurn] = useState(0);
   const name = useTenantName(tenant);
   const endAll = async ({ reason = "" }: Record<string, string>) => {
-    const { ended } = await ok(api.POST("/api/v1/sessions:end", { body: { tenant, reason } }));
+    const { ended, missing } = await ok(api.POST("/api/v1/sessions:end", { body: { tenant, reason } }));
     toast(ended === 1 ? "1 session ended" : `${exact(ended)} sessions ended`);
+    if (missing) toastError(`These nodes have not confirmed the end of the sessions: ${missing.join(", ")}.`);
     setAsking(false);
-    setTurn(turn + 1);
   };
   return (
     <section class="tenant-part">
@@ -25,7 +24,7 @@ export function TenantSessions({ tenant }: { tenant: string }) {
         <h2>Sessions {total > 0 && <small>{exact(total)}</small>}</h2>
         {may("operator") && total > 0 && <button type="button" onClick={() => setAsking(true)}>End all sessions</button>}
       </header>
-      <UserSessions tenant={tenant} turn={turn} onTotal={setTotal} />
+      <UserSessions tenant={tenant} onTotal={setTotal} />
       {asking && (
         <Dialog title={`End all sessions for ${name}`} onClose={() => setAsking(false)}>
           <Form submit="End sessions" look="danger" onSubmit={endAll} onCancel={() => setAsking(false)}>
@@ -41,17 +40,13 @@ export function TenantSessions({ tenant }: { tenant: string }) {
 /** Who is signed in to this page, and the links that nobody has used yet. */
 export function OperatorSessions() {
   const load = useLoad((signal) => ok(api.GET("/api/v1/operator-sessions", { params: { query: { sort: "-began", limit: 1000 } }, signal })), [], { every: 15_000 });
-  const end = async (id: string) => {
-    await ok(api.DELETE("/api/v1/operator-sessions/{id}", { params: { path: { id } } }));
-    load.reload();
-  };
   return (
     <section class="tenant-part">
       <header><h2>Active sessions</h2></header>
       <Loaded of={load} lines={2}>
         {({ items, next }) => (
           <Few of={items} first={20} beyond={next && <><code>sluice tenant session list --operators</code> lists all.</>}>
-            {(shown) => <SessionLines items={shown} end={may("admin") ? end : undefined} />}
+            {(shown) => <SessionLines items={shown} />}
           </Few>
         )}
       </Loaded>
@@ -59,7 +54,19 @@ export function OperatorSessions() {
   );
 }
 
-function SessionLines({ items, end }: { items: readonly Session[]; end: ((id: string) => Promise<void>) | undefined }) {
+function EndOperatorSession({ session: { id, subject, display_name: name = subject, link } }: { session: Session }) {
+  const end = async () => {
+    await api.DELETE("/api/v1/operator-sessions/{id}", { params: { path: { id } } });
+    toast("Session ended");
+  };
+  return (
+    <Ask label="End" look="quiet" title={`End this session of ${name}?`} submit="End session" run={end}>
+      <p>{link ? "The link stops working." : "The operator is signed out there, and can sign in again."}</p>
+    </Ask>
+  );
+}
+
+function SessionLines({ items }: { items: readonly Session[] }) {
   return (
     <div class="tenant-scroll">
       <table class="tenant-lines">
@@ -78,7 +85,7 @@ function SessionLines({ items, end }: { items: readonly Session[]; end: ((id: st
               <td class="minor"><Time at={s.began} as="ago" /></td>
               <td>{s.link ? <Badge state="warn">unused link</Badge> : <Time at={s.last_seen} as="ago" />}</td>
               <td class="number">
-                {s.current ? <small>this session</small> : end && <Action look="quiet" run={() => end(s.id).then(() => toast("Session ended"))}>End</Action>}
+                {s.current ? <small>this session</small> : may("admin") && <EndOperatorSession session={s} />}
               </td>
             </tr>
           ))}
