@@ -122,7 +122,7 @@ func previewTier(quota members, was store.Limit) previewer {
 		})
 		fmt.Fprintf(w, "This change affects %s.\n", affected)
 		if resized && requests > 0 && len(over) > 0 {
-			fmt.Fprintf(w, "%d would be rate limited immediately.\n", len(over))
+			fmt.Fprintf(w, "The new quota is already used up by %d of them.\n", len(over))
 		}
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -71,6 +72,9 @@ func tierSet(a view[tenantapi.Tier]) *cobra.Command {
 		adminapi.MergePatch(body, changed(cmd, "notes"))
 		if err := a.show(cmd, http.MethodPut, path, body, unlessChanged(now.Revision)...); err != nil {
 			return err
+		}
+		if len(patch) > 0 && now.Name != "" {
+			fmt.Fprintf(a.out.Text(cmd), "Before this change: %s.\n", strings.Join(limitTexts(&now), "; "))
 		}
 		a.preview(cmd, previewTier(limits[0], now.Limit), args[0])
 		if len(patch) > 0 {
@@ -157,16 +161,21 @@ func tierBody(limits []members, hadList bool) members {
 	return limits[0]
 }
 
+// limitTexts describes each limit of a tier.
+func limitTexts(t *tenantapi.Tier) (texts []string) {
+	for _, l := range t.Listed() {
+		texts = append(texts, tierLimitText(&l))
+	}
+	if len(texts) == 0 {
+		return []string{limitText(&t.Limit)}
+	}
+	return texts
+}
+
 func printTiers(w io.Writer, tiers []tenantapi.Tier) {
 	fmt.Fprintln(w, "TIER\tLIMIT\tSOURCE\tCHANGED\tBY")
 	for _, t := range tiers {
-		var texts []string
-		for _, l := range t.Listed() {
-			texts = append(texts, tierLimitText(&l))
-		}
-		if len(texts) == 0 {
-			texts = append(texts, limitText(&t.Limit))
-		}
+		texts := limitTexts(&t)
 		source := t.Source
 		if t.ReplacesFile {
 			source += ", in place of the file's"

@@ -104,6 +104,7 @@ func TestPoliciesHoldOnBothDatabases(t *testing.T) {
 		{"lists of tenants are paged, filtered and sorted", listsOfTenantsArePaged},
 		{"concurrent operators do not undo each other", operatorsAtOnceDoNotUndoEachOther},
 		{"tiers are seeded by the file", tiersAreSeededByTheFile},
+		{"a form replaces only the tier of the file that it has seen", aFormReplacesOnlyTheTierOfTheFileThatItHasSeen},
 		{"a side limit becomes a quota only on purpose", aSideLimitBecomesAQuotaOnlyOnPurpose},
 		{"a preview checks its tier", aPreviewChecksItsTier},
 		{"changes name their losses", changesNameTheirLosses},
@@ -139,7 +140,8 @@ func TestDryRunsWriteNothing(t *testing.T) {
 		{"PUT", "/api/v1/tiers/silver?dry_run=please", `{"requests":5}`, 422},
 		{"POST", "/api/v1/keys?dry_run=true", `{"name":"ci","tenant":"acme"}`, 200},
 		{"POST", "/api/v1/bans?dry_run=True", `{"target":"203.0.113.7","for":"1h","reason":"scan"}`, 200},
-		{"DELETE", "/api/v1/tiers/gold?dry_run=true", "", 422},
+		{"DELETE", "/api/v1/tiers/gold?dry_run=true", "", 200},
+		{"DELETE", "/api/v1/bypasses/any?dry_run=true", "", 422},
 		{"PUT", "/api/v1/tiers/silver?dry-run=true", `{"requests":5}`, 422},
 	} {
 		expect(t, send(t, s, c.method, c.path, asAdmin, c.body), c.status)

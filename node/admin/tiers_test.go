@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 )
@@ -29,6 +30,32 @@ func tiersAreSeededByTheFile(t *testing.T, s *fixture) {
 	expect(t, send(t, s, "PATCH", "/api/v1/tenants/acme", asOperator, `{"tier":"premium"}`), 200)
 	expect(t, ask(t, s, "DELETE", "/api/v1/tiers/premium", asAdmin), 204)
 	expect(t, ask(t, s, "DELETE", "/api/v1/tiers/gold", asAdmin), 204)
+}
+
+func aFormReplacesOnlyTheTierOfTheFileThatItHasSeen(t *testing.T, s *fixture) {
+	const path, body = "/api/v1/tiers/premium", `{"requests":5}`
+	var seen struct{ ETag string }
+	if err := json.Unmarshal([]byte(expect(t, ask(t, s, "GET", path, asViewer), 200)), &seen); err != nil {
+		t.Fatal(err)
+	}
+	if got := expect(t, with(t, s, "PUT", path, asAdmin, body, "If-None-Match: *", "Prefer: replay"), 412); !strings.Contains(got, "exists already") {
+		t.Error(got)
+	}
+	expect(t, with(t, s, "PUT", path, asAdmin, body, `If-Match: "file-0"`), 412)
+	expect(t, with(t, s, "PUT", path, asAdmin, body, "If-Match: "+seen.ETag), 201)
+	expect(t, with(t, s, "PUT", path, asAdmin, body, "If-Match: "+seen.ETag), 412)
+	if got := expect(t, ask(t, s, "DELETE", path+"?dry_run=true", asAdmin), 200); !strings.Contains(got, `"source": "file"`) {
+		t.Error(got)
+	}
+	expect(t, ask(t, s, "DELETE", path, asAdmin), 204)
+
+	// As sluice tier set calls it.
+	w := with(t, s, "PUT", path, asAdmin, body, "If-None-Match: *", "Prefer: handling=strict")
+	expect(t, w, 201)
+	if got := w.Header().Get("X-Sluice-Warning"); !strings.Contains(got, "whose quota is ") {
+		t.Errorf("the warning is %q", got)
+	}
+	expect(t, ask(t, s, "DELETE", path, asAdmin), 204)
 }
 
 func aSideLimitBecomesAQuotaOnlyOnPurpose(t *testing.T, s *fixture) {

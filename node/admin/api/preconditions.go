@@ -64,6 +64,9 @@ func stale(kind, id string, now int64) *Error {
 		fmt.Sprintf("The %s %q is at revision %d by now; read it again and repeat the change.", kind, id, now))
 }
 
+// ChangedMeanwhile is the error when an object without a revision is no longer as the caller has seen it.
+func ChangedMeanwhile(detail string) *Error { return changedMeanwhile(detail) }
+
 // IdempotencyHash returns a hash for a call with an Idempotency-Key. It is the same when the operator repeats the call.
 // ok is false when the call has no key.
 func (c *Call) IdempotencyHash() (sum [sha256.Size]byte, ok bool) {

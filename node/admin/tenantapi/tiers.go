@@ -2,14 +2,18 @@ package tenantapi
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/must"
 	"sluice/node/admin/api"
 	"sluice/tenant/plan"
 	"sluice/tenant/store"
@@ -21,6 +25,9 @@ type Tier struct {
 	Source string `json:"source"` // file or api
 
 	ReplacesFile bool `json:"replaces_file,omitempty"` // the configuration has a tier with this name, which does not apply
+
+	// ETag stands for the revision, which a tier of the configuration does not have.
+	ETag string `json:"etag,omitempty"`
 }
 
 var tiers = api.Stored[Tier]{Kind: store.KindTier, Read: func(_ *api.Call, o store.Object) (Tier, error) {
@@ -45,7 +52,7 @@ func (g *Group) catalogNow(c *api.Call) (*catalog, error) {
 	out := &catalog{tiers: map[string]Tier{}, catalog: plan.NewCatalog(doc, 0)}
 	out.routes = sync.OnceValue(func() []*plan.Route { return plan.Routes(doc) })
 	for name, t := range doc.Tiers {
-		out.tiers[name] = Tier{Tier: tierOfFile(name, t), Source: "file"}
+		out.tiers[name] = tierOfFile(name, t)
 	}
 	if !g.Store.Configured() {
 		return out, nil
@@ -78,7 +85,7 @@ func (g *Group) tiersNow(c *api.Call) (map[string]Tier, error) {
 }
 
 // tierOfFile returns a tier of the configuration in the form of the API.
-func tierOfFile(name string, t conf.Tier) store.Tier {
+func tierOfFile(name string, t conf.Tier) Tier {
 	out := store.Tier{Name: name}
 	out.Limit = store.LimitOf(t.Limit)
 	for _, l := range t.Limits {
@@ -93,7 +100,8 @@ func tierOfFile(name string, t conf.Tier) store.Tier {
 	if len(out.Limits) > 0 {
 		out.Limit = out.Limits[0].Limit
 	}
-	return out
+	sum := sha256.Sum256(must.JSON(out))
+	return Tier{Tier: out, Source: "file", ETag: fmt.Sprintf(`"file-%x"`, sum[:8])}
 }
 
 func (g *Group) listTiers(c *api.Call) error {
@@ -130,17 +138,17 @@ func (g *Group) putTier(c *api.Call) error {
 		return err
 	}
 	was, exists := g.tierBefore(c, name)
-	if err := checkKindsAreMeant(&was, &body.Tier); err != nil {
+	if err := checkKindsAreMeant(&was.Tier, &body.Tier); err != nil {
 		return err
 	}
 	var losses []string
 	if exists {
-		losses = plan.TierWarnings(&was, &body.Tier) // before defaults hide what the body omits
+		losses = plan.TierWarnings(&was.Tier, &body.Tier) // before defaults hide what the body omits
 	}
 	if err := g.checkTier(c, name, &body.Tier); err != nil {
 		return err
 	}
-	match, status, err := c.PutRevision(store.KindTier, name)
+	match, status, err := tierRevision(c, name, &was)
 	if err != nil {
 		return err
 	}
@@ -148,12 +156,13 @@ func (g *Group) putTier(c *api.Call) error {
 	if len(body.Limits) > 0 {
 		body.Limit = body.Limits[0].Limit
 	}
-	if _, inFile := g.InForce().Tiers[name]; inFile && status == http.StatusCreated {
-		c.Warn("This replaces the tier of the configuration file. Changes there have no effect until you delete this one.")
+	if was.Source == "file" {
+		c.Warn("This replaces the tier of the configuration file, whose quota is " + plan.SizeText(was.Limit) +
+			". Changes there have no effect until you delete this one.")
 	}
 	c.Warn(losses...)
 	if c.DryRun {
-		body.ReplacesFile = false
+		body.ReplacesFile, body.ETag = false, ""
 		body.Name, body.Source = name, "api"
 		return c.OK(body)
 	}
@@ -162,6 +171,24 @@ func (g *Group) putTier(c *api.Call) error {
 		t.SideLimits = api.NotNil(t.SideLimits)
 	}
 	return tiers.Write(c, name, match, status, t)
+}
+
+// tierRevision is [api.Call.PutRevision], and also knows the tiers of the configuration. was is the tier in force.
+func tierRevision(c *api.Call, name string, was *Tier) (match int64, status int, err error) {
+	inFile := was.Source == "file"
+	// The commands replace a tier of the file with If-None-Match: *, so it protects one only in the calls of forms.
+	createsInForm := c.MustNotExist() && c.Prefers(api.PreferReplay)
+	seen := c.R.Header.Get("If-Match")
+	switch {
+	case inFile && createsInForm:
+		return 0, 0, api.Exists(fmt.Sprintf("The tier %q exists already, in the configuration file.", name))
+	case inFile && seen == was.ETag:
+		return store.NoRevision, http.StatusCreated, nil
+	case strings.HasPrefix(seen, `"file-`):
+		return 0, 0, api.ChangedMeanwhile(fmt.Sprintf("The tier %q has changed since you opened it, "+
+			"so your change was not made. Open it again to see how it is now.", name))
+	}
+	return c.PutRevision(store.KindTier, name)
 }
 
 // checkTier validates a tier in the body of a call, and gives it the default window.
@@ -180,16 +207,21 @@ func (g *Group) checkTier(c *api.Call, name string, t *store.Tier) error {
 }
 
 // tierBefore returns the tier in force. One that cannot be read counts as absent, because a PUT must be able to repair it.
-func (g *Group) tierBefore(c *api.Call, name string) (_ store.Tier, exists bool) {
+func (g *Group) tierBefore(c *api.Call, name string) (_ Tier, exists bool) {
 	all, _ := g.tiersNow(c)
 	was, exists := all[name]
-	return was.Tier, exists
+	return was, exists
+}
+
+// tierRemoval is the response to a dry run of [Group.deleteTier].
+type tierRemoval struct {
+	FileTier *Tier `json:"file_tier,omitempty"` // it applies again
 }
 
 // deleteTier deletes a tier in the database, so that the one in the configuration applies again. If there is
 // none, no tenant may still have the tier.
 func (g *Group) deleteTier(c *api.Call, name string, match int64) error {
-	_, inFile := g.InForce().Tiers[name]
+	ofFile, inFile := g.InForce().Tiers[name]
 	switch o, err := g.Store.Get(c.R.Context(), store.KindTier, name); {
 	case errors.Is(err, store.ErrAbsent) && inFile:
 		return api.Conflict("This tier is in the configuration file. Remove it there and reload.")
@@ -207,5 +239,12 @@ func (g *Group) deleteTier(c *api.Call, name string, match int64) error {
 			}
 		}
 	}
-	return c.Remove(store.KindTier, name, match)
+	if !c.DryRun {
+		return c.Remove(store.KindTier, name, match)
+	}
+	var removal tierRemoval
+	if inFile {
+		removal.FileTier = new(tierOfFile(name, ofFile))
+	}
+	return c.Result(removal, c.CheckRevision(store.KindTier, name, match))
 }

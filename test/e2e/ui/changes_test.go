@@ -23,8 +23,8 @@ func TestAChangeSaysWhatItChanges(t *testing.T) {
 	if out, _ := cli.Combined(t, "ban", "create", "192.0.2.0/24", "--for", "1h", "--reason", "test", "-c", u.Config); strings.Contains(out, "all addresses") || strings.Contains(out, "would have") {
 		t.Errorf("an ordinary ban: %s", out)
 	}
-	tells([]string{"This change affects 1 active tenant.", "1 would be rate limited immediately."}, "tier", "set", "standard", "--requests", "2", "--dry-run")
-	if out, code := cli.Combined(t, "tier", "set", "standard", "--requests", "2", "--per", "1s", "--dry-run", "-c", u.Config); code != 0 || strings.Contains(out, "immediately") {
+	tells([]string{"This change affects 1 active tenant.", "already used up by 1 of them."}, "tier", "set", "standard", "--requests", "2", "--dry-run")
+	if out, code := cli.Combined(t, "tier", "set", "standard", "--requests", "2", "--per", "1s", "--dry-run", "-c", u.Config); code != 0 || strings.Contains(out, "used up") {
 		t.Errorf("the use of an hour is compared with the limit of a second: %s", out)
 	}
 

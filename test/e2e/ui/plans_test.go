@@ -49,6 +49,51 @@ func TestUIShowsAndChangesAPlan(t *testing.T) {
 	browser.Picture(t, p, "tiers-plan")
 }
 
+func TestUIEditsLimitsThatAreBilled(t *testing.T) {
+	t.Parallel()
+	u := startUIWith(t, strings.NewReplacer(
+		"premium: {requests: 5000, per: 1h}", `premium:
+    limits:
+      - {requests: 5000, per: 1h, window: fixed}
+      - {name: daily, requests: 0, overage: 10, per: day, time_zone: Asia/Tokyo, routes: [chat], burst: {rate: 3/s, size: 7}}
+      - {name: ai, budget: 10, unit: USD, per: month}`,
+		"routes:\n", "routes:\n  - {name: chat, path: /chat, service: items, cost: {from: usage, unit: USD, price: 1}}\n",
+	).Replace(uiConfig))
+	p := u.open(t, "/ui/tiers")
+	p.Click("Edit daily of premium")
+	p.Fill("Overage", "100,000")
+	p.Click("Save")
+	p.Sees("0 per calendar day, burst 3/s, on chat, up to 100,000 overage")
+	cli.Says(t, 0, []string{`"fixed"`, `"Asia/Tokyo"`, `"size": 7`}, "tier", "get", "premium", "-o", "json", "-c", u.Config)
+
+	p.Click("Add limit to standard")
+	p.Fill("Name", "metered")
+	p.Fill("Requests", "0")
+	p.Fill("Overage", "5.000")
+	p.Click("Save")
+	p.Sees("0 per calendar month, up to 5,000 overage")
+
+	p.Click("Add limit to standard")
+	p.Fill("Name", "ai")
+	p.Fill("Unit", "USD")
+	p.Fill("Budget (USD)", "1,200.50")
+	p.Fill("Overage", "0,5")
+	p.Click("Save")
+	p.Sees("1,200.5 USD per calendar month, up to 0.5 USD overage")
+
+	// The session ends in a question that covers a dialog. After the sign-in, the question is on top again.
+	p.Click("Edit ai of standard")
+	p.Click("Remove this limit")
+	browser.Eval[int](p, `fetch("/api/v1/session", {method: "DELETE"}).then(r => r.status)`)
+	p.Sees("Your session has ended")
+	p.Fill("Token", u.token)
+	p.Click("Sign in")
+	p.Click("Remove")
+	p.Sees("The tier standard loses its limit ai")
+
+	cli.Says(t, 0, []string{"Before this change: ", "metered"}, "tier", "set", "standard", "--requests", "9", "-c", u.Config)
+}
+
 // A tenant's own quota replaces the limit with its window, which need not be the first.
 func TestUIRaisesTheLimitThatRejects(t *testing.T) {
 	t.Parallel()

@@ -100,7 +100,7 @@ func TestAPreviewNamesATenantWithCredits(t *testing.T) {
 	set := []string{"tier", "set", "standard", "--requests", "9", "--dry-run", "-c", u.Config}
 	cli.Says(t, 0, []string{"only tenants with a raise or credits", "acme, which has credits for now"}, set...)
 	out, code := cli.Combined(t, append(set, "--limit", "trial", "--mode", "shadow")...)
-	if code != 0 || strings.Contains(out, "immediately") {
+	if code != 0 || strings.Contains(out, "used up") {
 		t.Errorf("a shadow limit should limit nobody: exit %d: %s", code, out)
 	}
 	p := u.open(t, "/ui/tiers")
@@ -118,7 +118,7 @@ func TestUIKeepsALimitThatAReloadHasAdded(t *testing.T) {
 	p.Fill("Requests", "9")
 	p.Sees("affects 1 active tenant", "leaves out 1 tenant")
 	out, _ := cli.Combined(t, "tier", "set", "standard", "--requests", "9", "--dry-run", "-c", u.Config)
-	if both := out + p.Text(); strings.Contains(both, "immediately") {
+	if both := out + p.Text(); strings.Contains(both, "used up") {
 		t.Errorf("a tenant with its own quota counts as limited: %s", both)
 	}
 
@@ -127,7 +127,7 @@ func TestUIKeepsALimitThatAReloadHasAdded(t *testing.T) {
 	testkit.WriteTemplate(t, u.Config, strings.Replace(text, "- {name: user", added, 1), nil)
 	cli.Says(t, 0, nil, "reload", "-c", u.Config)
 	p.Click("Save")
-	p.Sees("This tier has changed meanwhile")
+	p.Sees("has changed since you opened it")
 	p.Click("Cancel")
 	p.Sees("5 per hour, for each user")
 

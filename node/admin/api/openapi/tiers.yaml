@@ -32,7 +32,7 @@ paths:
         "200": &tier {description: The tier., content: {application/json: {schema: {$ref: "#/components/schemas/Tier"}}}}
     put:
       summary: Set a tier, either one of the configuration or a new one
-      description: The change applies to all its tenants on every node within a second. What they have used stays counted.
+      description: "The change applies to all its tenants on every node within a second. What they have used stays counted. With Prefer: replay, If-None-Match: * also returns 412 for a tier of the configuration."
       x-role: admin
       tags: [tiers]
       parameters:
@@ -54,7 +54,13 @@ paths:
       parameters:
         - *name
         - {$ref: "#/components/parameters/ifMatch"}
+        - {name: dry_run, in: query, description: "true: only check that the tier can be deleted.", schema: {type: boolean}}
       responses:
+        "200":
+          description: The result of a dry run. file_tier is the tier of the configuration that would apply again.
+          content:
+            application/json:
+              schema: {type: object, additionalProperties: false, properties: {file_tier: {$ref: "#/components/schemas/Tier"}}}
         "204": {description: The tier is deleted.}
 components:
   schemas:
@@ -65,6 +71,7 @@ components:
       properties: &members
         name: {type: string, description: Only in responses.}
         revision: {type: integer, description: "Only in responses, for tiers in the database."}
+        etag: {type: string, description: "Only in responses, for tiers of the configuration. As If-Match of a PUT, it replaces only the tier as it was read."}
         source: {enum: [file, api], description: Only in responses.}
         replaces_file: {type: boolean, description: "Only in lists and GET: the configuration has a tier with this name, which does not apply."}
         requests: {type: integer, minimum: 1, maximum: 2147483647}

@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
-import { api, ok, type Schema } from "../../api/client";
-import { Badge, Dialog, Field, Form, whole } from "../../kit";
+import { api, asSeen, ok, type Schema } from "../../api/client";
+import { Badge, Dialog, Field, Form, useOpened, whole } from "../../kit";
 import { may } from "../../session";
 import { LimitHits } from "../tiers/hits";
 import { unlimited, windowWords } from "../tiers/limit";
@@ -47,19 +47,21 @@ export function SideLimits({ id, tenant, limits, onDone }: SideLimitsProps) {
       )}
       <LimitHits mode="enforce" tenant={id} expected={inForce.some((l) => !l.mode)} />
       <LimitHits mode="shadow" tenant={id} expected={inForce.some((l) => l.mode)} />
-      {editing && <OwnUserLimit id={id} limit={editing} own={tenant.limits?.[editing.name]?.requests} onClose={() => setEditing(undefined)} onDone={done} />}
+      {editing && <OwnUserLimit id={id} limit={editing} tenant={tenant} onClose={() => setEditing(undefined)} onDone={done} />}
     </>
   );
 }
 
 /** Gives a tenant its own limit for each user, or none. */
-function OwnUserLimit({ id, limit, own, onClose, onDone }: { id: string; limit: Applied; own: number | undefined; onClose: () => void; onDone: () => void }) {
+function OwnUserLimit({ id, limit, tenant, onClose, onDone }: { id: string; limit: Applied; tenant: Schema<"Tenant">; onClose: () => void; onDone: () => void }) {
+  const opened = useOpened(tenant);
+  const own = opened.limits?.[limit.name]?.requests;
   const [choice, setChoice] = useState(own === undefined ? "tier" : own === unlimited ? "none" : "own");
   const name = useTenantName(id);
   const save = async (values: Record<string, string>) => {
     const requests = choice === "none" ? unlimited : whole(values.requests ?? "");
     const limits = { [limit.name]: choice === "tier" ? null : { requests } };
-    await ok(api.PATCH("/api/v1/tenants/{id}", { params: { path: { id } }, body: { limits } }));
+    await ok(api.PATCH("/api/v1/tenants/{id}", { params: { path: { id } }, headers: asSeen(opened.revision), body: { limits } }));
     onDone();
   };
   return (

@@ -24,12 +24,20 @@ export function isCalendar(per = "1h"): boolean {
   return ["day", "week", "month"].includes(per);
 }
 
-/** Reads an amount that may have decimals: 49.90, 49,90 or 1 000. It throws for a text that is none, or could mean two. */
+/** Reads an amount that may have decimals: 49.90, 49,90, 1 000 or 1,000.50. It throws for a text that is none, or could mean two. */
 export function amountIn(text: string): number {
-  const digits = text.replace(/[\s_'’]/g, "");
+  let digits = text.replace(/[\s_'’]/g, "");
+  // A sign separates thousands if it comes twice, or before the other one.
+  const grouped = /^[1-9]\d{0,2}([.,])\d{3}(?=[.,])(?:\1\d{3})*(?:(?!\1)[.,]\d+)?$/.exec(digits);
+  if (grouped?.[1]) digits = digits.replaceAll(grouped[1], "");
   if (/^[1-9]\d{0,2},\d{3}$/.test(digits)) throw new Error(`“${text}” is ambiguous. Remove the comma, or use a decimal point.`);
   if (!/^\d+([.,]\d+)?$/.test(digits)) throw new Error(`“${text}” is not a valid amount. Enter a number such as 20 or 49.90.`);
   return Number(digits.replace(",", "."));
+}
+
+/** Reads the value of a whole Field that may be 0. */
+export function countIn(text = ""): number {
+  return text === "0" ? 0 : whole(text);
 }
 
 /** A limit as text: 1,000 per hour, burst 50/s, 20 concurrent. */
@@ -53,16 +61,18 @@ interface LimitFieldsProps {
   pointer: string;
   limit?: AnyLimit | undefined;
   required?: boolean;
-  help?: string;
+  help?: string | undefined;
   /** What the limit counts. undefined: requests. */
   unit?: string | undefined;
   /** The number is a budget, which may have decimals. */
   budget?: boolean;
+  /** The limit may be 0, so that only credits and overage can be used. */
+  zero?: boolean;
   onInput?: (limit: { requests: number; per: string }) => void;
 }
 
 /** The fields requests or budget, and per, of a form. limitOf and budgetOf read their values. */
-export function LimitFields({ pointer, limit, required = false, help, unit, budget = false, onInput }: LimitFieldsProps) {
+export function LimitFields({ pointer, limit, required = false, help, unit, budget = false, zero = false, onInput }: LimitFieldsProps) {
   const now = { requests: limit?.requests ?? NaN, per: limit?.per ?? "1h" };
   const changed = (change: Partial<typeof now>) => onInput?.(Object.assign(now, change));
   const options: [string, string][] = Object.entries(windows).filter(([per]) => per !== "1d").map(([per, words]) => [per, `per ${words}`]);
@@ -71,9 +81,9 @@ export function LimitFields({ pointer, limit, required = false, help, unit, budg
   return (
     <div class="limit-fields">
       {budget ? (
-        <Field label={label} name="budget" pointer={`${pointer}/budget`} required={required} value={limit?.budget ?? limit?.requests} help={help} />
+        <Field key="budget" label={label} name="budget" pointer={`${pointer}/budget`} required={required} value={limit?.budget ?? limit?.requests} help={help} />
       ) : (
-        <Field label={label} name="requests" type="whole" pointer={`${pointer}/requests`} required={required}
+        <Field key="requests" label={label} name="requests" type="whole" zero={zero} pointer={`${pointer}/requests`} required={required}
           value={limit?.requests} help={help} onInput={(text) => changed({ requests: whole(text) })} />
       )}
       <Field label="Window" name="per" pointer={`${pointer}/per`} options={options} value={now.per === "1d" ? "24h" : now.per}

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
-import { api, ok, type Schema } from "../../api/client";
-import { Action, Dialog, exact, Field, Form, whole } from "../../kit";
-import { amountIn, isCalendar, LimitFields, limitWords } from "./limit";
+import { api, asSeen, ok, type Schema } from "../../api/client";
+import { Ask, Dialog, exact, Field, Form, whole } from "../../kit";
+import { amountIn, BurstFields, burstOf, countIn, isCalendar, LimitFields, limitWords } from "./limit";
 import { draftOf, PastHits } from "./preview";
 
 export type Tier = Schema<"Tier">;
@@ -39,20 +39,30 @@ export function tierWords(tier: Tier): string {
 
 /** A limit with another window, without the settings that only the former one can have. */
 export function withWindow(limit: TierLimit, per: string): TierLimit {
+  if (per === limit.per) return limit;
   const slidesAsBefore = !isCalendar(per) && !isCalendar(limit.per);
   return { ...limit, per, time_zone: isCalendar(per) ? limit.time_zone : undefined, window: slidesAsBefore ? limit.window : undefined };
 }
 
-/** Replaces a tier, unless somebody else has changed it. One that needs no list of limits, and had none, gets none. */
+/** The field for the overage of a limit, which counts requests unless it has a unit. overageOf reads its value. */
+export function OverageField({ pointer, limit, unit }: { pointer: string; limit: TierLimit | undefined; unit?: string }) {
+  return (
+    <Field key={unit ? "amount" : "count"} label="Overage" name="overage" type={unit ? "text" : "whole"} zero pointer={`${pointer}/overage`}
+      value={unit || !limit?.unit ? limit?.overage : undefined} help="Extra usage beyond the limit, reported separately. Leave blank for none." />
+  );
+}
+
+export function overageOf({ overage, unit }: Record<string, string>): number | undefined {
+  if (!overage) return undefined;
+  return (unit ? amountIn(overage) : countIn(overage)) || undefined;
+}
+
+/** Creates a tier, or replaces the one that was seen. One that needs no list of limits, and had none, gets none. */
 export async function saveTier(name: string, tier: Tier, limits: TierLimit[], notes: string | undefined): Promise<void> {
-  if (tier.source === "file") { // it has no revision that the API could compare
-    const now = await ok(api.GET("/api/v1/tiers/{name}", { params: { path: { name } } }));
-    if (JSON.stringify(limitsOf(now)) !== JSON.stringify(limitsOf(tier))) throw new Error("This tier has changed meanwhile. Close this dialog and open it again.");
-  }
-  const header = tier.source === "api" ? { "If-Match": `"${tier.revision ?? 0}"` } : { "If-None-Match": "*" as const };
   const needsList = limits.length > 1 || limits.some((l) => l.name ?? l.overage);
   const body = tier.limits || needsList ? { limits } : limits[0];
-  await ok(api.PUT("/api/v1/tiers/{name}", { params: { path: { name }, header }, body: { ...body, ...(notes && { notes }) } }));
+  const headers = asSeen(tier.revision ?? tier.etag);
+  await ok(api.PUT("/api/v1/tiers/{name}", { params: { path: { name } }, headers, body: { ...body, ...(notes && { notes }) } }));
 }
 
 interface ChangeLimitProps {
@@ -83,19 +93,22 @@ export function ChangeTierLimit({ tier, index, onClose, onDone }: ChangeLimitPro
       name: values.name || was?.name,
       by: values.by === "subject" ? "subject" : was?.by && "tenant",
       mode: values.mode === "shadow" ? "shadow" : was?.mode && "enforce",
+      burst: burstOf(values),
       concurrent: values.concurrent ? whole(values.concurrent) : undefined,
       unit: unit || undefined,
-      requests: unit ? undefined : whole(values.requests ?? ""),
+      requests: unit ? undefined : countIn(values.requests),
       budget: unit ? amountIn(values.budget ?? "") : undefined,
       routes: routes.length > 0 ? routes : undefined,
-      overage: values.overage ? amountIn(values.overage) : undefined,
+      overage: overageOf(values),
     };
   };
   // A field that this kind of limit lacks stays while it has a value, so that saving drops nothing unseen.
   const now = typed ?? was ?? {};
   const perUser = now.by === "subject";
   const shadow = now.mode === "shadow";
-  const per = chosenPer ?? (was ?? (perUser || shadow ? quotaOf(tier) : { per: "month" })).per ?? "1h";
+  const billable = !perUser && !shadow;
+  const mayBeZero = index > 0 && billable;
+  const per = chosenPer ?? (was ?? (billable ? { per: "month" } : quotaOf(tier))).per ?? "1h";
   const draft = typed ? draftOf(() => changed({ ...typed, per })) : was;
   return (
     <Dialog title={was ? `Edit ${was.name ?? "quota"} of ${name}` : `Add a limit to ${name}`} onClose={onClose}>
@@ -106,17 +119,20 @@ export function ChangeTierLimit({ tier, index, onClose, onDone }: ChangeLimitPro
           <Field label="Unit" name="unit" pointer={`${at}/unit`} value={was?.unit} onInput={(text) => setUnit(text.trim())}
             help="The unit of the routes' cost, such as USD or tokens. Leave blank to count requests." />
         )}
-        <LimitFields pointer={at} limit={{ ...was, per }} unit={unit || undefined} budget={unit !== ""} required
+        <LimitFields pointer={at} limit={{ ...was, per }} unit={unit || undefined} budget={unit !== ""} required zero={mayBeZero}
+          help={mayBeZero ? "For pay as you go, enter 0: only credits and overage can then be used." : undefined}
           onInput={(l) => setChosenPer(l.per === per ? chosenPer : l.per)} />
         {index > 0 && (!perUser || now.routes) && <Field label="Routes" name="routes" type="area" pointer={`${at}/routes`} value={was?.routes?.join("\n")} help="One route name per line. The routes share this limit. Leave blank for all routes." />}
-        {(!(perUser || shadow) || now.overage) && (
-          <Field label="Overage" name="overage" pointer={`${at}/overage`} value={was?.overage}
-            help="Extra usage beyond the limit, reported separately. Leave blank for none." />
-        )}
+        {(billable || now.overage) && <OverageField pointer={at} limit={was} unit={unit} />}
+        {was?.burst && <BurstFields pointer={`${at}/burst`} burst={was.burst} />}
         {was?.concurrent && <Field label="Concurrent requests" name="concurrent" type="whole" pointer={`${at}/concurrent`} value={was.concurrent} help="Leave blank for no limit." />}
         {draft && <PastHits tier={name} limits={limits.toSpliced(index, 1, draft)} index={index} />}
-        {was && index > 0 && <p><Action look="quiet" run={() => replace([])}>Remove this limit</Action></p>}
       </Form>
+      {was && index > 0 && (
+        <Ask label="Remove this limit" look="quiet" title={`Remove ${was.name ?? ""} from ${name}?`} submit="Remove" run={() => replace([])}>
+          <p>The tier loses its limit of {tierLimitWords(was)}.</p>
+        </Ask>
+      )}
     </Dialog>
   );
 }
