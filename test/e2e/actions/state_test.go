@@ -38,6 +38,7 @@ func (w *world) state() state {
 		var body any
 		r.JSON(&body)
 		s.add(list, body)
+		delete(s, list+"/total") // it follows from the items
 	}
 	return s
 }
