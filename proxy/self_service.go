@@ -36,7 +36,7 @@ type Customer struct {
 const maxSelfServiceBody = 64 << 10
 
 // selfServiceFields are the only fields of a request that self-service gets.
-var selfServiceFields = []string{"Accept-Encoding", "Idempotency-Key"}
+var selfServiceFields = []string{"Accept-Encoding", "Idempotency-Key", "Prefer", "If-Match", "If-None-Match"}
 
 var noTenant = &reject.Rejection{Code: reject.Forbidden, Detail: "The credential names no tenant."}
 

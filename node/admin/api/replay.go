@@ -37,6 +37,11 @@ func (c *Call) Once(h Handler) error {
 	if !ok || !c.Prefers(PreferReplay) || !c.Mutates() || c.DryRun || c.By.Name == "" {
 		return h(c)
 	}
+	if customer := c.Customer; customer != nil {
+		// Two issuers may use one subject, and one subject may have credentials with fewer permissions.
+		id := customer.Identity
+		key = sha256.Sum256(must.JSON([]any{key, id.Issuer, id.Permissions, customer.KeyID}))
+	}
 	body, err := c.body()
 	if err != nil {
 		return err
@@ -116,6 +121,9 @@ func (p *replays) end(r *reply, c *Call) {
 		return
 	}
 	r.status, r.header, r.body = c.status, c.W.Header().Clone(), c.sent
+	if c.Customer != nil { // the proxy's fields, such as cookies and the request id, belong to one request
+		maps.DeleteFunc(r.header, func(name string, _ []string) bool { return name != "Content-Type" && name != "Etag" })
+	}
 	r.expiry = time.AfterFunc(replayFor, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()

@@ -23,6 +23,7 @@ func (s *Handler) addOwnDomain(c *api.Call, body struct{ Name string }) error {
 	}
 	// One response for all reasons, because these name other tenants and the platform's settings.
 	notAvailable := api.Conflict("You cannot add " + name + ". If it is yours, ask the platform's support.")
+	added := api.Exists(strings.TrimSpace(body.Name) + " is among your domains already.")
 	if s.isPlatformsName(c, name) {
 		return notAvailable
 	}
@@ -33,14 +34,19 @@ func (s *Handler) addOwnDomain(c *api.Call, body struct{ Name string }) error {
 		}
 	case err != nil:
 		return err
+	case was.Tenant == c.Customer.Tenant() && c.MustNotExist():
+		return added
 	case was.Tenant == c.Customer.Tenant():
 		return s.deps.Domains.RespondWithDomain(c, http.StatusOK, was)
 	case s.deps.Domains.Tracker.Status(was) != store.DomainGivenUp:
 		return notAvailable
 	}
 	claim, err := api.Load[store.DomainClaim](c, store.KindDomainClaim, store.DomainClaimID(name, c.Customer.Tenant()))
+	pending := err == nil && claim.Expires.After(time.Now())
 	switch {
-	case err == nil && claim.Expires.After(time.Now()):
+	case pending && c.MustNotExist():
+		return added
+	case pending:
 		return s.deps.Domains.CheckClaim(c, claim)
 	case err != nil && !api.HasStatus(err, http.StatusNotFound):
 		return err

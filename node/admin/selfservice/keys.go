@@ -131,6 +131,13 @@ func withOwnKey(h func(*api.Call, *store.Key) error) api.Handler {
 		if own := c.Customer.KeyID; own != "" && (k.Maker == nil || k.Maker.Key != own) {
 			return api.NotPermitted("An API key can manage only the keys that it has made.")
 		}
+		seen, err := c.IfMatch()
+		if err == nil && seen > 0 {
+			err = c.CheckRevision(store.KindKey, id, seen)
+		}
+		if err != nil {
+			return err
+		}
 		// The handlers of the admin API read the key again. They must change the revision that was checked here.
 		c.R.Header.Set("If-Match", strconv.Quote(strconv.FormatInt(k.Revision, 10)))
 		c.Steps = append(c.Steps, checkCallersKey(c))

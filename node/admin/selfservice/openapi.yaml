@@ -182,6 +182,7 @@ paths:
       x-needs: keys
       parameters:
         - &id {name: id, in: path, required: true, schema: {type: string}}
+        - &ifMatch {name: If-Match, in: header, description: "The revision of the key that you have seen, in double quotes. The response is 412 if the key has changed since.", schema: {type: string}}
       requestBody:
         required: true
         content:
@@ -193,16 +194,16 @@ paths:
       operationId: revokeKey
       summary: Revoke a key
       x-needs: keys
-      parameters: [*id]
+      parameters: [*id, *ifMatch]
       responses:
         "204": {description: "The key is revoked, and so are the keys that it has made."}
   /api/v1/keys/{id}/rotate:
     post:
       operationId: rotateKey
       summary: Replace the text of a key
-      description: You need all permissions of the key. A key that the platform has made cannot be rotated here, nor one that is expired, revoked or disabled.
+      description: You need all permissions of the key. A key that the platform has made cannot be rotated here, nor one that is expired, revoked or disabled. A text from before an earlier rotation becomes invalid at once.
       x-needs: keys
-      parameters: [*id]
+      parameters: [*id, *ifMatch]
       requestBody:
         required: true
         content:
@@ -238,6 +239,8 @@ paths:
       summary: Claim a domain
       description: The domain is yours when DNS has the TXT record in the response. A repeated call looks for that record at once. The response is 409 when the name is not available, or you have as many domains as you may.
       x-needs: domains
+      parameters:
+        - {name: If-None-Match, in: header, description: "With *, the response is 412 if you have the domain or a claim to it already.", schema: {type: string}}
       requestBody:
         required: true
         content:
@@ -394,6 +397,7 @@ components:
       additionalProperties: false
       properties:
         id: {type: string}
+        revision: {type: integer, description: For If-Match. Each change of the key gives it a new one.}
         name: {type: string}
         state: {enum: [active, expired, revoked, disabled, suspended, banned], description: "Only an active key is accepted. One that is expired, revoked or disabled does not count for max."}
         state_reason: {type: string, description: Why it is not active.}

@@ -271,6 +271,7 @@ func (s *Handler) showOwnUsage(c *api.Call) error {
 // ownKey is a key without what operators have noted about it.
 type ownKey struct {
 	ID            string         `json:"id"`
+	Revision      int64          `json:"revision"`
 	Name          string         `json:"name"`
 	State         string         `json:"state,omitempty"`
 	StateReason   string         `json:"state_reason,omitempty"`
@@ -298,7 +299,7 @@ type ownKeyLimit struct {
 func ownKeyOf(k keyapi.Key) ownKey {
 	out := ownKey{
 		ID: k.ID, Name: k.Name, Permissions: api.NotNil(k.Permissions), Routes: k.Routes, Addresses: k.Addresses,
-		Expires: k.Expires, CreatedAt: k.CreatedAt, LastUsed: k.LastUsed, Text: k.Text,
+		Expires: k.Expires, CreatedAt: k.CreatedAt, LastUsed: k.LastUsed, Text: k.Text, Revision: k.Revision,
 		State: k.State, StateReason: k.StateReason, MadeKeys: k.MadeKeys, RevokedKeys: k.RevokedKeys,
 	}
 	if len(k.RotatedBy) > 0 {

@@ -415,3 +415,28 @@ func TestSelfServiceWhenPartsFail(t *testing.T) {
 	}
 	calls.Wait()
 }
+
+func TestSelfServiceRepeatsAResponseOnlyToItsCaller(t *testing.T) {
+	t.Parallel()
+	p := startPortal(t, 1, 1000)
+	ann := p.user("acme", "ann", mayAll...)
+	created := p.call("POST", "/keys", object{"name": "export", "permissions": []string{"items:read"}}, ann).Want(201)
+	key := p.awaitKey(keyIn(created))
+	rotate := func(by testkit.Option, attempt string) *testkit.Response {
+		return p.call("POST", "/keys/"+key.ID+"/rotate", object{"overlap": "1h"}, by,
+			testkit.Header("If-Match", created.Header.Get("ETag")),
+			testkit.Header("Idempotency-Key", attempt), testkit.Header("Prefer", "replay"))
+	}
+	first, again := rotate(ann, "a").Want(200), rotate(ann, "a").Want(200)
+	if keyIn(again).Key != keyIn(first).Key {
+		t.Errorf("the repeat has another secret:\n%s\n%s", first.Body, again.Body)
+	}
+	if ids := again.Header.Values("X-Request-Id"); len(ids) != 1 || ids[0] == first.Header.Get("X-Request-Id") {
+		t.Errorf("the repeat has the request ids %v, and the first call %v", ids, first.Header.Values("X-Request-Id"))
+	}
+	rotate(ann, "unknown to this node").Want(412)
+	rotate(p.user("acme", "bob", mayAll...), "a").Want(412)
+	rotate(p.user("acme", "ann", "account:read", "account:keys"), "a").Want(412)
+	rotate(p.user("globex", "ann", mayAll...), "a").Want(404)
+	p.client.Get("/items/1", key.sent()).Want(200)
+}
