@@ -3,6 +3,8 @@ package admin
 import (
 	"encoding/json"
 	"fmt"
+	"net/url"
+	"strings"
 	"testing"
 	"time"
 
@@ -38,4 +40,34 @@ func TestOperatorsSeeClaimsAfterTheDomains(t *testing.T) {
 	expect(t, ask(t, s, "DELETE", "/api/v1/domains/a.example.com?tenant=globex", asAdmin), 204)
 	expect(t, ask(t, s, "GET", "/api/v1/domains/a.example.com?tenant=globex", asViewer), 404)
 	expect(t, ask(t, s, "DELETE", "/api/v1/domains/a.example.com", asAdmin), 204)
+}
+
+func TestADomainIsFoundByAnyPartOfItsName(t *testing.T) {
+	s, _ := newServer(t, new(bool))
+	expect(t, send(t, s, "POST", "/api/v1/domains?create=true", asAdmin, `{"tenant":"acme","name":"api.bücher.example"}`), 201)
+	for q, want := range map[string]bool{
+		"bücher": true, "BÜCH": true, "ücher.ex": true, " api.bücher.example. ": true, "xn--bcher": true, "bäcker": false,
+	} {
+		list := expect(t, ask(t, s, "GET", "/api/v1/domains?q="+url.QueryEscape(q), asViewer), 200)
+		if found := strings.Contains(list, "xn--bcher-kva"); found != want {
+			t.Errorf("%q finds it: %t", q, found)
+		}
+	}
+}
+
+func TestAddingADomainAgainSaysWhatItReplaces(t *testing.T) {
+	s, _ := newServer(t, new(bool))
+	const path, direct = "/api/v1/domains?create=true", `{"tenant":"acme","name":"a.example.com","proxied":false}`
+	var added store.DomainReport
+	created := expect(t, send(t, s, "POST", path, asAdmin, strings.Replace(direct, "false", "true", 1)), 201)
+	must.Do(json.Unmarshal([]byte(created), &added))
+	expect(t, with(t, s, "POST", path, asAdmin, direct, "If-None-Match: *"), 412)
+	w := send(t, s, "POST", path, asAdmin, direct)
+	expect(t, w, 200)
+	if got := w.Header().Get(api.WarningHeader); !strings.Contains(got, "proxied was true, and is now false") {
+		t.Errorf("the warning is %q", got)
+	}
+	stale := fmt.Sprintf(`If-Match: "%d"`, added.Revision)
+	expect(t, with(t, s, "POST", path, asAdmin, direct, stale), 412)
+	expect(t, with(t, s, "DELETE", "/api/v1/domains/a.example.com", asAdmin, "", stale), 412)
 }

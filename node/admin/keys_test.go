@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/murmur3"
 
@@ -169,5 +170,26 @@ func TestAPlaceholderIsNotImportedAndItsEarlierImportIsNamed(t *testing.T) {
 	expect(t, importing("hash", hex.EncodeToString(hash[:])), 201) // as an earlier version has stored it
 	if body := expect(t, importing("key", "NULL"), 422); !strings.Contains(body, "key delete "+auth.ImportedID(hash)) {
 		t.Errorf("the stored key is not named: %s", body)
+	}
+}
+
+func TestARotationSaysWhenTheOldSecretsEnd(t *testing.T) {
+	s, _ := newServer(t, new(bool))
+	var k struct {
+		ID      string
+		Expires time.Time
+		Rotated struct{ Until time.Time }
+	}
+	read := func(body string) { must.Do(json.Unmarshal([]byte(body), &k)) }
+	read(expect(t, send(t, s, "POST", "/api/v1/keys?create=true", asAdmin, `{"name":"ci","tenant":"acme","for":"1h"}`), 201))
+	for _, inOverlap := range []bool{false, true} {
+		w := send(t, s, "POST", "/api/v1/keys/"+k.ID+"/rotate", asAdmin, `{"overlap":"24h"}`)
+		read(expect(t, w, 200))
+		if !k.Rotated.Until.Equal(k.Expires) {
+			t.Errorf("the old secret is said to work until %v, but the key expires at %v", k.Rotated.Until, k.Expires)
+		}
+		if got := w.Header().Get(api.WarningHeader); strings.Contains(got, "It has ended now") != inOverlap {
+			t.Errorf("in an overlap: %t, but the warning is %q", inOverlap, got)
+		}
 	}
 }

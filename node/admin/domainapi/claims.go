@@ -63,6 +63,9 @@ func (g *Group) getClaim(c *api.Call, claim store.DomainClaim) error {
 }
 
 func (g *Group) removeClaim(c *api.Call, claim store.DomainClaim) error {
+	if err := checkSeen(c, store.KindDomainClaim, claim.ID()); err != nil {
+		return err
+	}
 	return c.Remove(store.KindDomainClaim, claim.ID(), claim.Revision)
 }
 

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"strings"
 
+	"golang.org/x/net/idna"
+
 	"sluice/conf"
 	"sluice/node/admin/api"
 	"sluice/tenant/auth"
@@ -49,14 +51,17 @@ type Tracker interface {
 func (g *Group) List(c *api.Call) error {
 	tenant := c.Query("tenant")
 	status := c.Query("status")
-	q := strings.ToLower(c.Query("q"))
+	q := strings.ToLower(strings.TrimSpace(c.Query("q")))
+	ascii := q
 	if name, err := conf.DomainName(q); err == nil {
-		q = name
+		ascii = name
 	}
 	wanted := func(o store.Object) (store.Object, bool, error) {
 		d, err := store.Parse[store.Domain](o)
 		d.Name, _, _ = strings.Cut(d.Name, " ") // the id of a claim has its tenant, too
-		if err != nil || !strings.Contains(d.Name, q) || (tenant != "" && d.Tenant != tenant) {
+		unicode, _ := idna.ToUnicode(d.Name)    // a part of an international label has no form in ASCII
+		found := strings.Contains(d.Name, ascii) || strings.Contains(unicode, q)
+		if err != nil || !found || (tenant != "" && d.Tenant != tenant) {
 			return o, false, err
 		}
 		if o.Kind == store.KindDomainClaim {
@@ -98,20 +103,34 @@ func (g *Group) addDomain(c *api.Call, body domainBody) error {
 	case err != nil:
 		return api.BadMember("#/name", err.Error())
 	}
+	was, err := api.Load[store.Domain](c, store.KindDomain, name)
+	if stale := checkSeen(c, store.KindDomain, name); stale != nil {
+		return stale
+	}
 	match, status := int64(store.NoRevision), http.StatusCreated
-	switch was, err := api.Load[store.Domain](c, store.KindDomain, name); {
+	var replaced string
+	switch {
 	case api.HasStatus(err, http.StatusNotFound):
 		if err := g.Tracker.Admit(d); err != nil {
 			return api.BadMember("#/name", err.Error())
 		}
 	case err != nil:
 		return err
+	case c.MustNotExist():
+		return api.Exists(fmt.Sprintf("%s belongs to the tenant %s already.", strings.TrimSpace(body.Name), was.Tenant))
 	case was.Tenant == d.Tenant && (body.Proxied == nil || was.Proxied == d.Proxied):
 		return g.RespondWithDomain(c, http.StatusOK, was)
 	case was.Tenant != d.Tenant && g.Tracker.Status(was) != store.DomainGivenUp:
 		return api.Conflict(fmt.Sprintf("%s belongs to the tenant %s. Remove it there first.", name, was.Tenant))
+	case was.Tenant != d.Tenant:
+		match, status = was.Revision, http.StatusOK
+		replaced = fmt.Sprintf("%s belonged to the tenant %s, and had been given up.", name, was.Tenant)
+	case c.R.Header.Get("If-Match") != "": // an edit, which keeps the rest
+		match, status = was.Revision, http.StatusOK
+		d.Proven = was.Proven
 	default:
 		match, status = was.Revision, http.StatusOK
+		replaced = fmt.Sprintf("%s existed already: proxied was %t, and is now %t.", name, was.Proxied, d.Proxied)
 	}
 	c.Steps = append(c.Steps, func(tx *store.Tx) (err error) { // an operator needs no proof
 		if claim := tx.Get(store.KindDomainClaim, store.DomainClaimID(name, d.Tenant)); claim.Body != nil {
@@ -119,7 +138,8 @@ func (g *Group) addDomain(c *api.Call, body domainBody) error {
 		}
 		return err
 	})
-	o, err := c.Put(store.KindDomain, name, match, status, store.Domain{Tenant: d.Tenant, Proxied: d.Proxied})
+	stored := store.Domain{Tenant: d.Tenant, Proxied: d.Proxied, Proven: d.Proven}
+	o, err := c.Put(store.KindDomain, name, match, status, stored)
 	if api.HasStatus(err, http.StatusPreconditionFailed) {
 		return api.Conflict(name + " was added or changed by another call at the same time.")
 	} else if err != nil {
@@ -128,7 +148,20 @@ func (g *Group) addDomain(c *api.Call, body domainBody) error {
 	if d, err = store.Parse[store.Domain](o); err != nil {
 		return err
 	}
+	if replaced != "" {
+		c.Warn(replaced)
+	}
 	return g.RespondWithDomain(c, status, d)
+}
+
+// checkSeen returns an error if If-Match names a revision that the object no longer has. Callers load the object
+// before, and change only the revision that they have loaded.
+func checkSeen(c *api.Call, kind, id string) error {
+	seen, err := c.IfMatch()
+	if err != nil || seen < 1 {
+		return err
+	}
+	return c.CheckRevision(kind, id, seen)
 }
 
 // withDomain returns a handler that calls h with the domain in the path. If the query names a tenant, the domain must
@@ -174,6 +207,9 @@ func (g *Group) Remove(c *api.Call) error {
 }
 
 func (g *Group) removeDomain(c *api.Call, d store.Domain) error {
+	if err := checkSeen(c, store.KindDomain, d.Name); err != nil {
+		return err
+	}
 	return c.Remove(store.KindDomain, d.Name, d.Revision)
 }
 

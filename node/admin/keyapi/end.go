@@ -84,11 +84,15 @@ func (g *Group) Rotate(c *api.Call, body RotationBody, admit func(*store.Key, au
 	}
 	text := auth.NewKey(prefix, c.Path("id"))
 	var made, revoked []string
+	var endsOverlap bool
 	view := api.Stored[Key]{Kind: store.KindKey, Read: func(c *api.Call, o store.Object) (Key, error) {
 		k, err := g.View(text).Read(c, o)
 		k.MadeKeys = made
 		k.RevokedKeys = revoked
 		warnOfRotation(c, &k)
+		if endsOverlap {
+			c.Warn("The secret from before the previous rotation was still in its overlap. It has ended now.")
+		}
 		return k, err
 	}}
 	return g.Update(c, view, func(k *store.Key) error {
@@ -100,6 +104,7 @@ func (g *Group) Rotate(c *api.Call, body RotationBody, admit func(*store.Key, au
 			return err
 		}
 		k.Hash = g.Store.AcceptedHash(c.Path("id"), k.Hash) // the overlap must not bring back a text that was replaced
+		endsOverlap = k.Rotated != nil && k.Rotated.Until.After(time.Now())
 		replaceText(k, text, overlap.Std())
 		if !body.RevokeMade {
 			made, err = keysMadeBy(c, k)

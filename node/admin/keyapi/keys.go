@@ -72,6 +72,9 @@ func keyOf(o store.Object) (Key, error) {
 	}
 	if k.Rotated != nil {
 		k.Rotated.Hash = nil
+		if !k.Expires.IsZero() && k.Expires.Before(k.Rotated.Until) { // both secrets end with the key
+			k.Rotated.Until = k.Expires
+		}
 		if !k.Rotated.Until.After(time.Now()) {
 			k.Rotated = nil
 		}
@@ -263,8 +266,8 @@ func rejectRepetition(c *api.Call, part string) error {
 		if !strings.HasPrefix(id, part) {
 			return nil
 		}
-		return api.Conflict("A call with this Idempotency-Key has already created the key " + id + ". " +
-			"Its secret was shown only then; rotate the key to get a new one.")
+		return api.Conflict("An earlier attempt has already created the key " + id + ". " +
+			"Its secret cannot be shown again; rotate the key to get a new one.")
 	}
 	if !c.DryRun {
 		c.Steps = slices.Insert(c.Steps, 0, func(tx *store.Tx) error { return repeated(tx.KeyWithPrefix(part)) })

@@ -12,7 +12,7 @@ paths:
         - {name: sort, in: query, description: id or updated; - in front reverses the order., schema: {type: string}}
         - {name: tenant, in: query, description: Only domains of this tenant., schema: {type: string}}
         - {name: status, in: query, description: Only domains with this status., schema: {type: string, enum: [waiting_for_dns, queued, failed, active, given_up]}}
-        - {name: q, in: query, description: Part of the name., schema: {type: string}}
+        - {name: q, in: query, description: "Part of the name, in ASCII or Unicode.", schema: {type: string}}
       responses:
         "200":
           description: The domains.
@@ -29,6 +29,9 @@ paths:
       description: The response has the DNS records to set. The call can be repeated. A domain of another tenant is rejected with 409, unless it was given up.
       x-role: admin
       tags: [domains]
+      parameters:
+        - {$ref: "#/components/parameters/ifMatch"}
+        - {name: If-None-Match, in: header, description: "With *, the response is 412 if any tenant has the domain.", schema: {type: string}}
       requestBody:
         required: true
         content:
@@ -62,6 +65,7 @@ paths:
       parameters:
         - *name
         - *tenant
+        - {$ref: "#/components/parameters/ifMatch"}
         - {$ref: "#/components/parameters/reason"}
       responses:
         "204": {description: The domain is removed.}
