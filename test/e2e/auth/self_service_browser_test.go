@@ -56,7 +56,8 @@ func TestSelfServiceInChromiumOnThreeNodes(t *testing.T) {
 	page.Sees("You cannot view it again")
 	key := madeKey{Key: regexp.MustCompile(`slc_live_\w+`).FindString(page.Text())}
 	browser.Picture(t, page, "self-service-key")
-	page.Press("\x1b")
+	page.Click("Copy key")
+	page.Click("Done")
 	page.Gone(key.Key)
 
 	// Her program runs into that limit, on any node.

@@ -12,7 +12,7 @@ const kinds = { grant: "Credits added", refund: "Credits refunded", expiry: "Cre
 
 /** What is left of the credits, and their history. A customer who has never had any sees nothing. */
 export function Balance() {
-  const { data } = useLoad((signal) => ok(api.GET("/api/v1/balance", { params: { query: { limit: most } }, signal })), []);
+  const { data } = useLoad((signal) => ok(api.GET("/api/v1/balance", { params: { query: { limit: most } }, signal })), [], { every: 60_000 });
   if (!data?.items.length) return null;
   return (
     <Section title="Balance">

@@ -5,7 +5,7 @@ import { Dialog } from "../kit/dialog";
 import { Field, Form } from "../kit/form";
 import { Icon } from "../kit/icon";
 import { Loaded, useLoad } from "../kit/load";
-import { api, ok, type Schema } from "./api";
+import { api, ok, onlyNew, type Schema } from "./api";
 import { Section } from "./section";
 
 type Domain = Schema<"Domain">;
@@ -21,13 +21,12 @@ const states: Record<Domain["status"], [State, string]> = {
 export function Domains({ offer }: { offer: Schema<"Offer"> }) {
   const domains = useLoad((signal) => ok(api.GET("/api/v1/domains", { params: { query: { limit: 1000 } }, signal })), [], { every: 30_000 });
   const [adding, setAdding] = useState(false);
-  const [removing, setRemoving] = useState<string>();
+  const [removing, setRemoving] = useState<Domain>();
   const close = () => {
     setAdding(false);
     setRemoving(undefined);
-    domains.reload();
   };
-  const add = ({ name = "" }: Record<string, string>) => api.POST("/api/v1/domains", { body: { name } }).then(close);
+  const add = ({ name = "" }: Record<string, string>) => api.POST("/api/v1/domains", { body: { name }, headers: onlyNew }).then(close);
   const remove = (name: string) => api.DELETE("/api/v1/domains/{name}", { params: { path: { name } } }).then(close);
   const controls = offer.may_manage && <button type="button" onClick={() => setAdding(true)}><Icon name="plus" />New domain</button>;
   return (
@@ -38,7 +37,7 @@ export function Domains({ offer }: { offer: Schema<"Offer"> }) {
             {items.map((d) => (
               <li key={d.name}>
                 <About of={d} />
-                {offer.may_manage && <div class="actions"><button type="button" aria-label={`Remove ${d.name}`} onClick={() => setRemoving(d.name)}>Remove</button></div>}
+                {offer.may_manage && <div class="actions"><button type="button" aria-label={`Remove ${d.unicode ?? d.name}`} onClick={() => setRemoving(d)}>Remove</button></div>}
               </li>
             ))}
           </ul>
@@ -52,9 +51,9 @@ export function Domains({ offer }: { offer: Schema<"Offer"> }) {
         </Dialog>
       )}
       {removing && (
-        <Dialog title={`Remove ${removing}?`} onClose={close}>
-          <Form submit="Remove domain" look="danger" onSubmit={() => remove(removing)} onCancel={close}>
-            <p>Requests to this domain will stop working.</p>
+        <Dialog title={`Remove ${removing.unicode ?? removing.name}?`} onClose={close}>
+          <Form submit="Remove domain" look="danger" onSubmit={() => remove(removing.name)} onCancel={close}>
+            <p>{removing.claim_expires ? "If you add it again, it needs a new TXT record." : "Requests to this domain will stop working."}</p>
           </Form>
         </Dialog>
       )}

@@ -1,19 +1,19 @@
 import { useState } from "preact/hooks";
 import { Badge } from "../kit/badge";
-import { Copy } from "../kit/button";
 import { Dialog } from "../kit/dialog";
 import { Field, Form } from "../kit/form";
 import { Icon } from "../kit/icon";
 import { Loaded, type Load } from "../kit/load";
+import { EndsOverlap, hasEnded, Secret, useNewKey } from "../kit/new-key";
 import { exact, whole } from "../kit/numbers";
 import { Time } from "../kit/time";
 import { toast } from "../kit/toast";
-import { api, ok, type Schema } from "./api";
+import { api, asSeen, ok, type Schema } from "./api";
 import { perWords } from "./limits";
 import { Section } from "./section";
 
 type Key = Schema<"Key">;
-type Step = { is: "create" } | { is: "rotate" | "revoke" | "show"; key: Key };
+type Step = { is: "create" } | { is: "rotate" | "revoke"; key: Key };
 
 interface KeysProps {
   of: Load<{ items: Key[] }>;
@@ -25,10 +25,6 @@ interface KeysProps {
 export function Keys({ of: keys, offer, permissions }: KeysProps) {
   const [step, setStep] = useState<Step>();
   const close = () => setStep(undefined);
-  const changed = (key?: Key) => {
-    setStep(key && { is: "show", key });
-    keys.reload();
-  };
   const all = keys.data?.items ?? [];
   const count = all.filter((key) => !hasEnded(key)).length;
   const madeBy = (maker: Key) => all.filter((key) => key.created_by === `key:${maker.id}`).map((key) => key.name).join(", ");
@@ -57,15 +53,12 @@ export function Keys({ of: keys, offer, permissions }: KeysProps) {
           </ul>
         )}
       </Loaded>
-      {step?.is === "create" && <Create permissions={permissions} done={changed} close={close} />}
-      {step?.is === "rotate" && <Rotate of={step.key} made={madeBy(step.key)} done={changed} close={close} />}
-      {step?.is === "revoke" && <Revoke of={step.key} made={madeBy(step.key)} done={changed} close={close} />}
-      {step?.is === "show" && <Secret of={step.key} header={offer.header ?? ""} close={close} />}
+      {step?.is === "create" && <Create permissions={permissions} header={offer.header} close={close} />}
+      {step?.is === "rotate" && <Rotate of={step.key} made={madeBy(step.key)} header={offer.header} close={close} />}
+      {step?.is === "revoke" && <Revoke of={step.key} made={madeBy(step.key)} close={close} />}
     </Section>
   );
 }
-
-const hasEnded = (key: Key) => key.state === "expired" || key.state === "revoked" || key.state === "disabled";
 
 function About({ of: key }: { of: Key }) {
   const bounds = [
@@ -82,7 +75,7 @@ function About({ of: key }: { of: Key }) {
       <small>
         {key.last_used ? <>Last used <Time at={key.last_used} as="ago" /></> : "Never used"}
         {key.expires && !hasEnded(key) && <> · expires <Time at={key.expires} as="ago" /></>}
-        {key.previous_until && <> · previous key expires <Time at={key.previous_until} as="ago" /></>}
+        {key.previous_until && <> · old key expires <Time at={key.previous_until} as="ago" /></>}
         {` · created by ${key.created_by ?? "the platform"}`}
         {key.rotated_by && ` · rotated by ${key.rotated_by}`}
       </small>
@@ -91,17 +84,23 @@ function About({ of: key }: { of: Key }) {
 }
 
 interface StepProps {
-  /** Gets the key if it has a new text. */
-  done: (key?: Key) => void;
+  /** The header that carries a key. */
+  header?: string | undefined;
   close: () => void;
+}
+
+function KeyText({ of: key, header, close }: StepProps & { of: Key }) {
+  return <Secret title={`Your key ${key.name}`} of={key} onClose={close}><p><small>Send it in the <code>{header}</code> header.</small></p></Secret>;
 }
 
 const lifetimes = [["30d", "in 30 days"], ["90d", "in 90 days"], ["365d", "in a year"], ["", "never"]] as const;
 const periods = [["1m", "minute"], ["1h", "hour"], ["day", "day"], ["month", "month"]] as const;
 const overlaps = [["0s", "now"], ["1h", "in an hour"], ["24h", "in a day"], ["7d", "in a week"]] as const;
 
-function Create({ permissions, done, close }: StepProps & { permissions: readonly string[] }) {
-  const create = async (values: Record<string, string>) => done(await ok(api.POST("/api/v1/keys", {
+function Create({ permissions, header, close }: StepProps & { permissions: readonly string[] }) {
+  const { made, waiting, receive } = useNewKey<Key>();
+  if (made) return <KeyText of={made} header={header} close={close} />;
+  const create = (values: Record<string, string>) => receive(ok(api.POST("/api/v1/keys", {
     body: {
       name: values.name ?? "",
       permissions: permissions.filter((p) => values[`permission ${p}`]),
@@ -111,8 +110,8 @@ function Create({ permissions, done, close }: StepProps & { permissions: readonl
     },
   })));
   return (
-    <Dialog title="New API key" onClose={close}>
-      <Form submit="Create key" onSubmit={create} onCancel={close}>
+    <Dialog title="New API key" onClose={close} keep={waiting}>
+      <Form submit="Create key" onSubmit={create} onCancel={waiting ? undefined : close}>
         <Field label="Name" name="name" placeholder="nightly export" required autoFocus />
         {permissions.length > 0 && (
           <fieldset>
@@ -139,13 +138,16 @@ interface KeyStepProps extends StepProps {
 
 const fates = [["keep", "Keep"], ["revoke", "Revoke"]] as const;
 
-function Rotate({ of: key, made, done, close }: KeyStepProps) {
-  const rotate = async ({ overlap, made: theirFate }: Record<string, string>) => {
-    done(await ok(api.POST("/api/v1/keys/{id}/rotate", { params: { path: { id: key.id } }, body: { overlap, revoke_made: theirFate === "revoke" } })));
-  };
+function Rotate({ of: key, made, header, close }: KeyStepProps) {
+  const { made: rotated, waiting, receive } = useNewKey<Key>();
+  if (rotated) return <KeyText of={rotated} header={header} close={close} />;
+  const rotate = ({ overlap, made: theirFate }: Record<string, string>) => receive(ok(api.POST("/api/v1/keys/{id}/rotate", {
+    params: { path: { id: key.id } }, headers: asSeen(key.revision), body: { overlap, revoke_made: theirFate === "revoke" },
+  })));
   return (
-    <Dialog title={`Rotate ${key.name}`} onClose={close}>
-      <Form submit="Rotate key" onSubmit={rotate} onCancel={close}>
+    <Dialog title={`Rotate ${key.name}`} onClose={close} keep={waiting}>
+      <Form submit="Rotate key" onSubmit={rotate} onCancel={waiting ? undefined : close}>
+        {key.previous_until && <EndsOverlap until={key.previous_until} />}
         <Field label="Current key expires" name="overlap" options={overlaps} value="24h" help="Both keys work until then. If the key has leaked, choose “now”." autoFocus />
         {made && <Field label="Keys created with this key" name="made" options={fates} help={`${made}. If the key has leaked, an attacker may have created them.`} />}
       </Form>
@@ -153,11 +155,11 @@ function Rotate({ of: key, made, done, close }: KeyStepProps) {
   );
 }
 
-function Revoke({ of: key, made, done, close }: KeyStepProps) {
+function Revoke({ of: key, made, close }: KeyStepProps) {
   const revoke = async () => {
     await api.DELETE("/api/v1/keys/{id}", { params: { path: { id: key.id } } });
     toast(`${key.name} revoked`);
-    done();
+    close();
   };
   return (
     <Dialog title={`Revoke ${key.name}?`} onClose={close}>
@@ -165,17 +167,6 @@ function Revoke({ of: key, made, done, close }: KeyStepProps) {
         <p>Requests with this key are rejected with 401 immediately. This cannot be undone.</p>
         {made && <p>Keys created with this key are also revoked: {made}.</p>}
       </Form>
-    </Dialog>
-  );
-}
-
-function Secret({ of: key, header, close }: { of: Key; header: string; close: () => void }) {
-  return (
-    <Dialog title={`Your key ${key.name}`} onClose={close}>
-      <p>Copy this key now. You cannot view it again.</p>
-      <div class="command"><code>{key.key}</code><Copy text={key.key ?? ""} label="Copy key" /></div>
-      <p><small>Send it in the <code>{header}</code> header.</small></p>
-      <div class="buttons"><button type="button" class="main" onClick={close}>Done</button></div>
     </Dialog>
   );
 }

@@ -49,7 +49,7 @@ function Account({ of: account }: { of: Schema<"Account"> }) {
 }
 
 function Overview({ of: account }: { of: Schema<"Account"> }) {
-  const keys = useLoad((signal) => ok(api.GET("/api/v1/keys", { params: { query: { limit: 1000 } }, signal })), []);
+  const keys = useLoad((signal) => ok(api.GET("/api/v1/keys", { params: { query: { limit: 1000 } }, signal })), [], { every: account.keys && 30_000 });
   return (
     <>
       <h1>{account.name ?? account.tenant} <span class="tier">{account.plan} tier</span></h1>

@@ -31,7 +31,7 @@ export function Requests() {
   return (
     <Section title="Failed requests" controls={find}>
       <Loaded of={requests} lines={2}>
-        {({ items }) => items.length === 0 ? <p class="none">No failed requests recently.</p> : (
+        {({ items, complete }) => items.length === 0 ? complete && <p class="none">No failed requests recently.</p> : (
           <ul class="rows requests">
             {items.map((r, i) => (
               <li key={i}>
@@ -44,6 +44,7 @@ export function Requests() {
           </ul>
         )}
       </Loaded>
+      {requests.data?.complete === false && <p class="rest">Not all requests could be searched, so failed ones may be missing here.</p>}
       {requests.data?.more && <p class="rest">These are only the latest. Look up an earlier request by its ID.</p>}
     </Section>
   );

@@ -1,6 +1,7 @@
 import { useState } from "preact/hooks";
-import { api, ok, type Schema } from "../../api/client";
-import { Action, Badge, Copy, Dialog, Field, Form, Loaded, Time, toast, useLoad, type State } from "../../kit";
+import { api, asSeen, ok, onlyNew, type Schema } from "../../api/client";
+import { Action, Badge, Copy, Dialog, Field, Form, Loaded, Time, toast, useLoad, useOpened, type State } from "../../kit";
+import { unlessGone } from "../../kit/gone";
 import { may } from "../../session";
 import { TenantField } from "../tenants/field";
 import { TenantName } from "../tenants/name";
@@ -29,57 +30,92 @@ export function DomainNext({ of: d }: { of: Domain }) {
   return d.renews ? <>renews <Time at={d.renews} as="ago" /></> : null;
 }
 
+/** A domain, or a claim to it. Several tenants can claim one name. */
+export interface DomainId {
+  name: string;
+  tenant?: string;
+}
+
 /** The name of a domain, which opens it. */
-export function DomainName({ of: d, open }: { of: Domain; open: (name: string) => void }) {
-  return <button type="button" class="domain-name" onClick={() => open(d.name)}>{d.unicode ?? d.name}</button>;
+export function DomainName({ of: d, open }: { of: Domain; open: (d: DomainId) => void }) {
+  return <button type="button" class="domain-name" onClick={() => open(d)}>{d.unicode ?? d.name}</button>;
+}
+
+function ProxiedField({ proxied = false }: { proxied?: boolean | undefined }) {
+  return <Field label="Traffic arrives" name="proxied" value={proxied ? "yes" : ""} options={[["", "directly"], ["yes", "through a CDN or another proxy"]]} />;
 }
 
 /** Adds a domain, and then shows what the customer must do. */
 export function AddDomain({ tenant, onClose }: { tenant?: string | undefined; onClose: () => void }) {
-  const [added, setAdded] = useState<string>();
-  if (added) return <OneDomain name={added} onClose={onClose} />;
+  const [shown, setShown] = useState<DomainId>();
+  if (shown) return <OneDomain id={shown} onClose={onClose} />;
   const add = async (v: Record<string, string>) => {
     const body = { tenant: v.tenant ?? "", name: v.name ?? "", proxied: v.proxied === "yes" };
-    setAdded((await ok(api.POST("/api/v1/domains", { body }))).name);
+    setShown(await ok(api.POST("/api/v1/domains", { body, headers: onlyNew })));
   };
+  const existing = ({ name = "" }: Record<string, string>) => <button type="button" onClick={() => setShown({ name })}>Open {name}</button>;
   return (
     <Dialog title="New domain" onClose={onClose}>
-      <Form submit="Add" onSubmit={add} onCancel={onClose}>
+      <Form submit="Add" onSubmit={add} existing={existing} onCancel={onClose}>
         <TenantField value={tenant} required autoFocus={!tenant} />
         <Field label="Domain" name="name" required autoFocus={Boolean(tenant)} placeholder="api.acme.com"
           help="Requests to this domain belong to the tenant. The next step shows the DNS record to add." />
-        <Field label="Traffic arrives" name="proxied" options={[["", "directly"], ["yes", "through a CDN or another proxy"]]} />
+        <ProxiedField />
       </Form>
     </Dialog>
   );
 }
 
-/** One domain with its records and the message for the customer. It follows the domain while it is open. */
-export function OneDomain({ name, onClose }: { name: string; onClose: () => void }) {
-  const params = { path: { name } };
-  const domain = useLoad((signal) => ok(api.GET("/api/v1/domains/{name}", { params: { path: { name } }, signal })), [name], { every: 2000 });
-  const [removing, setRemoving] = useState(false);
-  const check = async () => {
-    await ok(api.POST("/api/v1/domains/{name}/check", { params }));
-    domain.reload();
+interface StepProps {
+  of: Domain;
+  onDone: () => void;
+  onCancel: () => void;
+}
+
+function ChangeDomain({ of, onDone, onCancel }: StepProps) {
+  const d = useOpened(of);
+  const save = async ({ proxied }: Record<string, string>) => {
+    await ok(api.POST("/api/v1/domains", { body: { tenant: d.tenant, name: d.name, proxied: proxied === "yes" }, headers: asSeen(d.revision) }));
+    toast(`${d.unicode ?? d.name} saved`);
+    onDone();
   };
+  return <Form submit="Save" onSubmit={save} onCancel={onCancel}><ProxiedField proxied={d.proxied} /></Form>;
+}
+
+function RemoveDomain({ of, onDone, onCancel }: StepProps) {
+  const d = useOpened(of);
   const remove = async ({ reason }: Record<string, string>) => {
-    await ok(api.DELETE("/api/v1/domains/{name}", { params: { ...params, query: { ...(reason && { reason }) } } }));
-    toast(`${name} removed`);
-    onClose();
+    const params = { path: { name: d.name }, query: { tenant: d.tenant, ...(reason && { reason }) } };
+    await ok(api.DELETE("/api/v1/domains/{name}", { params, headers: asSeen(d.revision) }));
+    toast(`${d.unicode ?? d.name} removed`);
+    onDone();
   };
   return (
+    <Form submit="Remove" look="danger" onSubmit={remove} onCancel={onCancel}>
+      {d.claim_expires
+        ? <p><TenantName id={d.tenant} /> has claimed this domain, and not proven it. Only that claim is removed.</p>
+        : <p>All nodes stop serving its certificate immediately, and the domain no longer belongs to <TenantName id={d.tenant} />.</p>}
+      <Field label="Reason" name="reason" autoFocus help="Shown in the audit log." />
+    </Form>
+  );
+}
+
+/** One domain with its records and the message for the customer. It follows the domain while it is open. */
+export function OneDomain({ id: { name, tenant }, onClose }: { id: DomainId; onClose: () => void }) {
+  const params = { path: { name }, query: { ...(tenant && { tenant }) } };
+  const domain = useLoad((signal) => ok(api.GET("/api/v1/domains/{name}", { params: { path: { name }, query: { ...(tenant && { tenant }) } }, signal })), [name, tenant], { every: 2000 });
+  const [doing, setDoing] = useState<"change" | "remove">();
+  const back = () => setDoing(undefined);
+  const check = () => ok(api.POST("/api/v1/domains/{name}/check", { params }));
+  return (
     <Dialog title={domain.data?.unicode ?? name} onClose={onClose}>
-      {removing ? (
-        <Form submit="Remove" look="danger" onSubmit={remove} onCancel={() => setRemoving(false)}>
-          <p>All nodes stop serving its certificate immediately, and the domain no longer belongs to the tenant.</p>
-          <Field label="Reason" name="reason" autoFocus help="Shown in the audit log." />
-        </Form>
-      ) : (
-        <Loaded of={domain} lines={5}>
+      {domain.data && doing === "change" && <ChangeDomain of={domain.data} onDone={back} onCancel={back} />}
+      {domain.data && doing === "remove" && <RemoveDomain of={domain.data} onDone={onClose} onCancel={back} />}
+      {!doing && (
+        <Loaded of={unlessGone(domain)} lines={5}>
           {(d) => (
             <>
-              <p class="tenant-states"><DomainStatus of={d} /><TenantName id={d.tenant} /><span><DomainNext of={d} /></span></p>
+              <p class="tenant-states"><DomainStatus of={d} /><TenantName id={d.tenant} />{d.proxied && <span>behind a proxy</span>}<span><DomainNext of={d} /></span></p>
               <div class="domain-message">
                 <p aria-live="polite">{d.message}</p>
                 <Copy text={d.message} label="Copy message for the customer" />
@@ -94,7 +130,8 @@ export function OneDomain({ name, onClose }: { name: string; onClose: () => void
               {d.detail && <p class="tenant-quiet below">{d.detail}</p>}
               <div class="buttons">
                 {may("operator") && <Action look="main" run={check}>Check now</Action>}
-                {may("admin") && <button type="button" onClick={() => setRemoving(true)}>Remove…</button>}
+                {may("admin") && !d.claim_expires && <button type="button" onClick={() => setDoing("change")}>Change…</button>}
+                {may("admin") && <button type="button" onClick={() => setDoing("remove")}>Remove…</button>}
               </div>
             </>
           )}

@@ -4,7 +4,7 @@ import { api, ok } from "../../api/client";
 import { Choice, Command, Empty, exact, Filters, Find, Icon, Stat, Table, useLoad, whole, type Column } from "../../kit";
 import { may } from "../../session";
 import { TenantName } from "../tenants/name";
-import { AddDomain, DomainName, DomainNext, DomainStatus, OneDomain, statuses, type Domain } from "./domain";
+import { AddDomain, DomainName, DomainNext, DomainStatus, OneDomain, statuses, type Domain, type DomainId } from "./domain";
 import "../tenants/tenants.css";
 
 /** The domains of all tenants, and the queue of their certificates. */
@@ -12,13 +12,11 @@ export function Domains() {
   const [{ q, tenant, status: word }] = useQuery();
   const status = word && word in statuses ? (word as Domain["status"]) : undefined;
   const [adding, setAdding] = useState(false);
-  const [open, setOpen] = useState<string>();
-  const [turn, setTurn] = useState(0);
+  const [open, setOpen] = useState<DomainId>();
   const href = useHref();
   const close = () => {
     setAdding(false);
     setOpen(undefined);
-    setTurn(turn + 1);
   };
   const columns: Column<Domain>[] = [
     { title: "Domain", cell: (d) => <DomainName of={d} open={setOpen} />, text: (d) => d.name, sort: "id" },
@@ -39,7 +37,8 @@ export function Domains() {
         <Choice name="status" label="Status" options={[["", "All"], ...Object.entries(statuses).map(([value, [words]]): [string, string] => [value, words])]} />
       </Filters>
       <Table
-        name="domains" columns={columns} id={(d) => d.name} deps={[q, tenant, status, turn]} every={10_000} order="id"
+        name="domains" columns={columns} id={(d) => `${d.name} ${d.tenant}`} deps={[q, tenant, status]} every={10_000} order="id"
+        more={[["International name", (d) => d.unicode], ["Certificate expires", (d) => d.expires], ["Claim expires", (d) => d.claim_expires]]}
         load={(page, signal) => ok(api.GET("/api/v1/domains", {
           params: { query: { ...page, ...(q && { q }), ...(tenant && { tenant }), ...(status && { status }) } }, signal,
         }))}
@@ -51,7 +50,7 @@ export function Domains() {
         )}
       />
       {adding && <AddDomain tenant={tenant} onClose={close} />}
-      {open && <OneDomain name={open} onClose={close} />}
+      {open && <OneDomain id={open} onClose={close} />}
     </>
   );
 }

@@ -3,18 +3,17 @@ import { useHref } from "../../address";
 import { api, ok } from "../../api/client";
 import { Empty, Icon, Loaded, useLoad } from "../../kit";
 import { may } from "../../session";
-import { AddDomain, DomainName, DomainNext, DomainStatus, OneDomain } from "./domain";
+import { AddDomain, DomainName, DomainNext, DomainStatus, OneDomain, type DomainId } from "./domain";
 
 /** The domains of one tenant. */
 export function TenantDomains({ tenant }: { tenant: string }) {
   const [adding, setAdding] = useState(false);
-  const [open, setOpen] = useState<string>();
+  const [open, setOpen] = useState<DomainId>();
   const href = useHref();
   const domains = useLoad((signal) => ok(api.GET("/api/v1/domains", { params: { query: { tenant, limit: 20 } }, signal })), [tenant], { every: 10_000 });
   const close = () => {
     setAdding(false);
     setOpen(undefined);
-    domains.reload();
   };
   return (
     <section class="tenant-part">
@@ -40,7 +39,7 @@ export function TenantDomains({ tenant }: { tenant: string }) {
         )}
       </Loaded>
       {adding && <AddDomain tenant={tenant} onClose={close} />}
-      {open && <OneDomain name={open} onClose={close} />}
+      {open && <OneDomain id={open} onClose={close} />}
     </section>
   );
 }

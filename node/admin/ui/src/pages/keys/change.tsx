@@ -1,27 +1,18 @@
-import { useState } from "preact/hooks";
-import { api, ok } from "../../api/client";
-import { Copy, Dialog, Field, Form } from "../../kit";
+import { api, asSeen, ok } from "../../api/client";
+import { Dialog, Field, Form, toast, useOpened } from "../../kit";
+import { EndsOverlap, Secret, useNewKey } from "../../kit/new-key";
 import { TenantField } from "../tenants/field";
 import { TenantNameAndId } from "../tenants/name";
 import { tierSourceWords } from "../tenants/tier";
 import { LimitFields, limitOf } from "../tiers/limit";
 import type { Key } from "./key";
 
-/** Shows a new key, which cannot be shown again. It asks before it closes when the key was not copied. */
 function KeyText({ of: k, title, onClose }: { of: Key; title: string; onClose: () => void }) {
-  const [copied, setCopied] = useState(false);
-  const [warned, setWarned] = useState(false);
-  const close = () => (copied || warned ? onClose() : setWarned(true));
   return (
-    <Dialog title={title} onClose={close}>
-      <p>Copy this key now. You cannot view it again. Anyone who has it can send requests as <TenantNameAndId id={k.tenant} />.</p>
+    <Secret title={title} of={k} onClose={onClose}>
+      <p>Anyone who has it can send requests as <TenantNameAndId id={k.tenant} />{k.addresses && `, from ${k.addresses.join(", ")}`}.</p>
       {k.tier && <p>It uses the tenant's tier, {k.tier} ({tierSourceWords(k.tier_source)}).</p>}
-      <div class="command" onClickCapture={() => setCopied(true)} onCopy={() => setCopied(true)}>
-        <code>{k.key}</code><Copy text={k.key ?? ""} label="Copy key" />
-      </div>
-      {warned && !copied && <p role="alert"><strong>You have not copied the key.</strong> Select Done again to close anyway.</p>}
-      <div class="buttons"><button type="button" class="main" onClick={close}>Done</button></div>
-    </Dialog>
+    </Secret>
   );
 }
 
@@ -33,11 +24,11 @@ export function words(text: string | undefined, between = /[\s,]+/): string[] {
 }
 
 export function NewKey({ tenant, onClose }: { tenant?: string | undefined; onClose: () => void }) {
-  const [made, setMade] = useState<Key>();
+  const { made, waiting, receive } = useNewKey<Key>();
   if (made) return <KeyText of={made} title={`Key for ${made.name}`} onClose={onClose} />;
   const create = async (v: Record<string, string>) => {
     const [permissions, routes, addresses, limit] = [words(v.permissions), words(v.routes, /[,\n]+/), words(v.addresses), limitOf(v)];
-    setMade(await ok(api.POST("/api/v1/keys", {
+    await receive(ok(api.POST("/api/v1/keys", {
       body: {
         tenant: v.tenant ?? "", name: v.name ?? "",
         ...(v.for && { for: v.for }), ...(permissions.length > 0 && { permissions }), ...(routes.length > 0 && { routes }),
@@ -46,8 +37,8 @@ export function NewKey({ tenant, onClose }: { tenant?: string | undefined; onClo
     })));
   };
   return (
-    <Dialog title="New API key" onClose={onClose}>
-      <Form submit="Create key" onSubmit={create} onCancel={onClose}>
+    <Dialog title="New API key" onClose={onClose} keep={waiting}>
+      <Form submit="Create key" onSubmit={create} onCancel={waiting ? undefined : onClose}>
         <TenantField value={tenant} required autoFocus={!tenant} help="Search by name or ID. The key uses the tenant's tier." />
         <Field label="Name" name="name" required autoFocus={Boolean(tenant)} placeholder="Nightly export" />
         <Field label="Expires after" name="for" options={lives} value="90d" />
@@ -69,15 +60,20 @@ const overlaps: [string, string][] = [["24h", "in 1 day"], ["1h", "in 1 hour"], 
 const fates: [string, string][] = [["keep", "Keep"], ["revoke", "Revoke"]];
 
 /** Replaces the secret of a key. The old one stays valid for a while. */
-export function RotateKey({ of: k, onClose }: { of: Key; onClose: () => void }) {
-  const [made, setMade] = useState<Key>();
+export function RotateKey({ of, onClose }: { of: Key; onClose: () => void }) {
+  const k = useOpened(of);
+  const { made, waiting, receive } = useNewKey<Key>();
   if (made) return <KeyText of={made} title={`New key for ${made.name}`} onClose={onClose} />;
   const rotate = async ({ overlap = "", reason, made: theirFate }: Record<string, string>) => {
-    setMade(await ok(api.POST("/api/v1/keys/{id}/rotate", { params: { path: { id: k.id } }, body: { overlap, revoke_made: theirFate === "revoke", ...(reason && { reason }) } })));
+    await receive(ok(api.POST("/api/v1/keys/{id}/rotate", {
+      params: { path: { id: k.id } }, headers: asSeen(k.revision),
+      body: { overlap, revoke_made: theirFate === "revoke", ...(reason && { reason }) },
+    })));
   };
   return (
-    <Dialog title={`Rotate ${k.name}`} onClose={onClose}>
-      <Form submit="Rotate" onSubmit={rotate} onCancel={onClose}>
+    <Dialog title={`Rotate ${k.name}`} onClose={onClose} keep={waiting}>
+      <Form submit="Rotate" onSubmit={rotate} onCancel={waiting ? undefined : onClose}>
+        {k.rotated && <EndsOverlap until={k.rotated.until} />}
         <Field label="Current key expires" name="overlap" options={overlaps} help="Both keys work until then. If the key has leaked, choose “now”." />
         {k.made_keys && (
           <Field label="Keys created with this key" name="made" options={fates} help={`${k.made_keys.join(", ")}. If the key has leaked, an attacker may have created them.`} />
@@ -91,6 +87,7 @@ export function RotateKey({ of: k, onClose }: { of: Key; onClose: () => void }) 
 export function RevokeKey({ of: k, onClose, onDone }: { of: Key; onClose: () => void; onDone: () => void }) {
   const revoke = async ({ reason }: Record<string, string>) => {
     await ok(api.DELETE("/api/v1/keys/{id}", { params: { path: { id: k.id }, query: { ...(reason && { reason }) } } }));
+    toast(`${k.name} revoked`);
     onDone();
   };
   return (

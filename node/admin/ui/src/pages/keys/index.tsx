@@ -1,7 +1,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { type PageProps, useHref, useQuery } from "../../address";
 import { api, ok } from "../../api/client";
-import { Command, Empty, Filters, Find, Icon, Table, TextFilter, type Column } from "../../kit";
+import { Command, Empty, Filters, Find, follow, Icon, Table, TextFilter, type Column } from "../../kit";
 import { may, operator } from "../../session";
 import { NewKey } from "./change";
 import { KeyState, keyColumns, type Key } from "./key";
@@ -12,7 +12,7 @@ import "../tenants/tenants.css";
 
 /** All API keys, or one. */
 export function Keys({ id }: PageProps) {
-  return id ? <OneKey id={id} /> : <KeyList />;
+  return id ? <OneKey key={id} id={id} /> : <KeyList />;
 }
 
 /** The list's last filters, for the way back to it. They are forgotten when the operator's session ends. */
@@ -34,13 +34,12 @@ function KeyList() {
     setQuery({ q: undefined });
   }, [linked, setQuery]);
   const [making, setMaking] = useState(false);
-  const [turn, setTurn] = useState(0);
   const href = useHref();
   const columns: Column<Key>[] = [
     keyColumns.name(href),
     { title: "Tenant", cell: (k) => <a href={href("/tenants", k.tenant)}><TenantName id={k.tenant} /></a>, text: (k) => k.tenant },
     keyColumns.used, keyColumns.expires,
-    { title: "Status", cell: (k) => <KeyState of={k} /> },
+    { title: "Status", cell: (k) => <KeyState of={k} />, text: (k) => k.state },
   ];
   return (
     <>
@@ -53,7 +52,8 @@ function KeyList() {
         <Find name="tenant" label="Tenant" />
       </Filters>
       <Table
-        name="keys" columns={columns} id={(k) => k.id} deps={[q, tenant, turn]}
+        name="keys" columns={columns} id={(k) => k.id} deps={[q, tenant]} every={q ? 60_000 : follow} // a search may read all keys
+        more={[["ID", (k) => k.id], ["Reason for status", (k) => k.state_reason], ["Old key valid until", (k) => k.rotated?.until]]}
         load={(page, signal) => {
           const query = { ...page, ...(tenant && { tenant }) };
           return q ? searchKeys(q, query, signal) : ok(api.GET("/api/v1/keys", { params: { query }, signal }));
@@ -70,10 +70,7 @@ function KeyList() {
           </Empty>
         )}
       />
-      {making && <NewKey tenant={tenant} onClose={() => {
-        setMaking(false);
-        setTurn(turn + 1);
-      }} />}
+      {making && <NewKey tenant={tenant} onClose={() => setMaking(false)} />}
     </>
   );
 }

@@ -25,7 +25,6 @@ export function KeyState({ of: k }: { of: Key }) {
   const now = useNow();
   const left = k.expires ? Date.parse(k.expires) - now : Infinity;
   if (k.state && k.state !== "active") return <span title={k.state_reason}><Badge state="bad">{k.state}</Badge></span>;
-  if (left <= 0) return <Badge state="bad">expired</Badge>;
   if (k.rotated) return <Badge state="info">old key valid until <Time at={k.rotated.until} /></Badge>;
   if (left < soon) return <Badge state="warn">expires soon</Badge>;
   return <Badge state="good">active</Badge>;

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { useHref } from "../../address";
 import { api, ok } from "../../api/client";
-import { Empty, Icon, Loaded, Time, useLoad } from "../../kit";
+import { Empty, follow, Icon, Loaded, Time, useLoad } from "../../kit";
 import { may } from "../../session";
 import { NewKey } from "./change";
 import { KeyState } from "./key";
@@ -10,7 +10,7 @@ import { KeyState } from "./key";
 export function TenantKeys({ tenant }: { tenant: string }) {
   const [making, setMaking] = useState(false);
   const href = useHref();
-  const keys = useLoad((signal) => ok(api.GET("/api/v1/keys", { params: { query: { tenant, limit: 50 } }, signal })), [tenant]);
+  const keys = useLoad((signal) => ok(api.GET("/api/v1/keys", { params: { query: { tenant, limit: 50 } }, signal })), [tenant], { every: follow });
   return (
     <section class="tenant-part">
       <header>
@@ -18,7 +18,7 @@ export function TenantKeys({ tenant }: { tenant: string }) {
         {may("admin") && <button type="button" onClick={() => setMaking(true)}><Icon name="plus" /> New key</button>}
       </header>
       <Loaded of={keys} lines={2}>
-        {({ items, next }) => items.length === 0 ? <Empty title="No API keys"><p>This tenant authenticates with tokens only.</p></Empty> : (
+        {({ items, next }) => items.length === 0 ? <Empty title="No API keys"><p>Create one for an integration that cannot obtain a token.</p></Empty> : (
           <table class="tenant-lines">
             <thead><tr><th scope="col">Key</th><th scope="col" class="minor">Last used</th><th scope="col">Status</th></tr></thead>
             <tbody>
@@ -34,10 +34,7 @@ export function TenantKeys({ tenant }: { tenant: string }) {
           </table>
         )}
       </Loaded>
-      {making && <NewKey tenant={tenant} onClose={() => {
-        setMaking(false);
-        keys.reload();
-      }} />}
+      {making && <NewKey tenant={tenant} onClose={() => setMaking(false)} />}
     </section>
   );
 }

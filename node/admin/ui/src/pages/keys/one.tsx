@@ -3,7 +3,9 @@ import { useLocation } from "preact-iso";
 import { useState } from "preact/hooks";
 import { useHref, useRange } from "../../address";
 import { api, ok } from "../../api/client";
-import { Loaded, Time, toast, useLoad } from "../../kit";
+import { follow, Loaded, Time, useLoad } from "../../kit";
+import { unlessGone } from "../../kit/gone";
+import { hasEnded } from "../../kit/new-key";
 import { may } from "../../session";
 import { RequestLines, type Line } from "../tenants/lately";
 import { TenantName } from "../tenants/name";
@@ -16,33 +18,30 @@ export function OneKey({ id }: { id: string }) {
   const [doing, setDoing] = useState<"rotate" | "revoke">();
   const { route } = useLocation();
   const href = useHref();
-  const key = useLoad((signal) => ok(api.GET("/api/v1/keys/{id}", { params: { path: { id } }, signal })), [id]);
+  const key = useLoad((signal) => ok(api.GET("/api/v1/keys/{id}", { params: { path: { id } }, signal })), [id], { every: follow });
+  const close = () => setDoing(undefined);
   return (
-    <Loaded of={key} lines={8}>
-      {(k) => (
-        <>
-          <header class="tenants-head">
-            <h1>{k.name} <small>{k.id}</small></h1>
-            {may("admin") && (
-              <div class="tenant-doing">
-                <button type="button" onClick={() => setDoing("rotate")}>Rotate</button>
-                <button type="button" onClick={() => setDoing("revoke")}>Revoke</button>
-              </div>
-            )}
-          </header>
-          <Facts of={k} />
-          <Used id={id} />
-          {doing === "rotate" && <RotateKey of={k} onClose={() => {
-            setDoing(undefined);
-            key.reload();
-          }} />}
-          {doing === "revoke" && <RevokeKey of={k} onClose={() => setDoing(undefined)} onDone={() => {
-            toast(`${k.name} revoked`);
-            route(href("/keys"));
-          }} />}
-        </>
-      )}
-    </Loaded>
+    <>
+      <Loaded of={unlessGone(key)} lines={8}>
+        {(k) => (
+          <>
+            <header class="tenants-head">
+              <h1>{k.name} <small>{k.id}</small></h1>
+              {may("admin") && (
+                <div class="tenant-doing">
+                  {!hasEnded(k) && <button type="button" onClick={() => setDoing("rotate")}>Rotate</button>}
+                  <button type="button" onClick={() => setDoing("revoke")}>Revoke</button>
+                </div>
+              )}
+            </header>
+            <Facts of={k} />
+            <Used id={id} />
+          </>
+        )}
+      </Loaded>
+      {key.data && doing === "rotate" && <RotateKey of={key.data} onClose={close} />}
+      {key.data && doing === "revoke" && <RevokeKey of={key.data} onClose={close} onDone={() => route(href("/keys"))} />}
+    </>
   );
 }
 
