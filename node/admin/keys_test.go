@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/murmur3"
 
 	"sluice/internal/must"
+	"sluice/node/admin/api"
 	"sluice/node/admin/keyapi"
 	"sluice/tenant/auth"
 	"sluice/tenant/store"
