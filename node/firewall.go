@@ -7,7 +7,10 @@ import (
 	"strconv"
 	"strings"
 
+	"sluice/conf"
 	"sluice/node/admin/firewallapi"
+	"sluice/proxy/firewall"
+	"sluice/tenant/store"
 	"sluice/waf/crs"
 )
 
@@ -58,4 +61,8 @@ func (a *app) firewallRules() []firewallapi.Rule {
 		}
 	}
 	return out
+}
+
+func firewallSetting(global *conf.WAF, route *conf.Route, tenant string, rules []store.SecurityRule) firewallapi.Setting {
+	return firewallapi.Setting(firewall.SettingOf(global, route, tenant, rules))
 }

@@ -89,7 +89,7 @@ func (a *app) newAdminGroups(names *tenantref.Resolver) ([]api.Group, selfservic
 		&auditapi.Group{Store: db},
 		&banapi.Group{
 			Bans: a.bans, Cluster: a.banNodes, FileBans: a.gateway.FileBans, Save: a.replicated.Save,
-			KeysReachedBy: keys.ReachedBy, InForce: a.inForce, LogNodes: logNodes,
+			KeysReachedBy: keys.ReachedBy, InForce: a.inForce, LogNodes: logNodes, Exemption: a.gateway.BanExemption,
 		},
 		&clusterapi.Group{Cluster: a.cluster, Nodes: a.traffic.Nodes, TierOf: names.TierOf},
 		&configapi.Group{
@@ -99,6 +99,7 @@ func (a *app) newAdminGroups(names *tenantref.Resolver) ([]api.Group, selfservic
 		&firewallapi.Group{
 			Rules: a.firewallRules, CheckExclusion: a.gateway.CheckExclusion, DryRun: a.dryRunFirewall, Store: db,
 			Replay: a.replay, Explain: a.explainer.Explain, LogNodes: logNodes, RouteNames: a.gateway.Routes,
+			InForce: a.inForce, SettingOf: firewallSetting,
 		},
 		&liveapi.Group{Source: a.traffic, Routing: a.routing, Alerts: a.alerts.List, TenantHistory: a.tenancy.History},
 		&logapi.Group{

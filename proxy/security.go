@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"time"
 
 	"sluice/conf"
 	"sluice/telemetry"
@@ -107,6 +108,12 @@ func (g *Gateway) CountSecurityPolicies() (lists, rules int) {
 
 // FileBans returns the bans of the current configuration, or nil if there is none yet.
 func (g *Gateway) FileBans() []*bans.Entry { return g.live().bans.FileBans() }
+
+// BanExemption is the [bans.Exemption] of this moment.
+func (g *Gateway) BanExemption(network netip.Prefix, id *bans.Identity) string {
+	view := g.live().bans.View()
+	return view.Exemption(network, id, time.Now())
+}
 
 // GeoIP returns the country and the autonomous system of an address from the current databases, "" if unknown.
 func (g *Gateway) GeoIP(a netip.Addr) (country, asn string) { return g.live().bans.Locate(a) }

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/node/admin/banapi"
+	"sluice/waf/bans"
 )
 
 // banCommand has the differences between bans and their exceptions.
@@ -118,6 +119,11 @@ func (c banCommand) create(a view[banapi.Ban]) *cobra.Command {
 		if isSet(cmd, "dry-run") && isInteractive(cmd.OutOrStdout()) {
 			a.table = c.printPlanned
 		}
+		table := a.table
+		a.table = func(w io.Writer, entries []banapi.Ban) {
+			table(w, entries)
+			c.printNotes(cmd, entries)
+		}
 		var err error
 		if len(args) == 1 {
 			err = a.show(cmd, http.MethodPost, "/api/v1/"+c.collection, body.with("target", args[0]))
@@ -130,6 +136,32 @@ func (c banCommand) create(a view[banapi.Ban]) *cobra.Command {
 		return err
 	}
 	return cmd
+}
+
+// printNotes says what new entries replace, and which have no effect. It writes to standard error, because scripts read
+// the table.
+func (c banCommand) printNotes(cmd *cobra.Command, entries []banapi.Ban) {
+	replaces := "replaces"
+	if isSet(cmd, "dry-run") {
+		replaces = "would replace"
+	}
+	for _, b := range entries {
+		if was := b.Before; was != nil && was.Source == "operator" {
+			cmd.PrintErrln(noControls(fmt.Sprintf("This %s the %s for %s by %s, until %s, with the reason %q.",
+				replaces, c.word, b.Target, was.By, was.Until.Format(time.RFC3339), was.Reason)))
+		}
+		if b.ExemptBy != "" {
+			cmd.PrintErrln(noControls(fmt.Sprintf("warning: the ban of %s rejects nobody, because %s covers it.",
+				b.Target, exemptionWords(b.ExemptBy))))
+		}
+	}
+}
+
+func exemptionWords(by string) string {
+	if by == bans.ByAllowlist {
+		return "an allowlist"
+	}
+	return "the exception for " + by
 }
 
 // printPlanned prints the entries of a dry run as sentences, so that nobody takes them for entries in force.

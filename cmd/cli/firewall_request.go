@@ -34,6 +34,11 @@ func printFalseAlarm(w io.Writer, x *firewallapi.FalseAlarm, dry bool) {
 			fmt.Fprintf(w, "%d\t%q\t%s\n", e.Rule, e.Argument, e.Name)
 		}
 		fmt.Fprintln(w)
+		for _, e := range x.Exclusions {
+			if e.Exists {
+				fmt.Fprintf(w, "%s exists already, and stays as it is\n", e.Name)
+			}
+		}
 	}
 	if x.Warning != "" {
 		fmt.Fprintf(w, "warning: %s\n\n", x.Warning)

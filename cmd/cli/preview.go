@@ -70,8 +70,15 @@ func previewBan(top int) previewer {
 }
 
 func printBanPreview(w io.Writer, p *banapi.Preview, names map[string]string) {
+	unsuccessful := max(p.Total.Refused+p.Total.Failed-p.PassedAttacks, 0)
 	fmt.Fprintf(w, "In the last 15 minutes, a ban of %s would have matched %d successful and %s.\n",
-		p.Target, p.Total.Good, plural(int(p.Total.Refused+p.Total.Failed), "unsuccessful request"))
+		p.Target, p.Total.Good, plural(int(unsuccessful), "unsuccessful request"))
+	if p.PassedAttacks > 0 {
+		fmt.Fprintf(w, "It would also have matched %s that got through.\n", plural(int(p.PassedAttacks), "attack"))
+	}
+	if p.Exempt > 0 {
+		fmt.Fprintf(w, "Ban exceptions and allowlists exempt %s, not counted above.\n", plural(int(p.Exempt), "request"))
+	}
 	for _, kind := range []string{"tenant", "key", "subject", "address"} { // only the widest identity that they have
 		if len(p.Hit[kind]) > 0 {
 			printHitCallers(w, p, kind, names)
@@ -81,7 +88,6 @@ func printBanPreview(w io.Writer, p *banapi.Preview, names map[string]string) {
 	if p.Sample || !p.Complete || len(p.Missing) > 0 {
 		fmt.Fprintln(w, "Not all requests could be counted, so the real numbers may be higher.")
 	}
-	fmt.Fprintln(w, "Requests that a ban exception exempts are counted, too.")
 	if p.Self {
 		fmt.Fprintln(w, "This ban includes your own address.")
 	}

@@ -15,7 +15,10 @@ type Set struct{ table lookup }
 
 // lookup is a *bart.Lite. With that generic type in a field, the compiler would instantiate it again in each package
 // that can reach a Set.
-type lookup interface{ Contains(netip.Addr) bool }
+type lookup interface {
+	Contains(netip.Addr) bool
+	LookupPrefix(netip.Prefix) bool
+}
 
 // New returns the set of the given networks. IPv4 networks written as mapped
 // IPv6 ones match IPv4 addresses.
@@ -38,6 +41,9 @@ func New(networks []netip.Prefix) Set {
 func (s Set) Contains(a netip.Addr) bool {
 	return s.table != nil && a.IsValid() && s.table.Contains(a.Unmap())
 }
+
+// Covers reports whether one network of the set contains all of p.
+func (s Set) Covers(p netip.Prefix) bool { return s.table != nil && s.table.LookupPrefix(p) }
 
 // Empty reports whether the set has no network.
 func (s Set) Empty() bool { return s.table == nil }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"strings"
 	"testing"
@@ -34,6 +35,14 @@ func newFakeBans() fakeBans {
 	s := new(localState)
 	s.book = bans.NewRegistry(s, nil)
 	return fakeBans{s.book}
+}
+
+func (b fakeBans) exemption(network netip.Prefix, id *bans.Identity) string {
+	view := bans.NewView(b.Registry, nil)
+	if e := view.Allowance(network, id, time.Now()); e != nil {
+		return e.Target.String()
+	}
+	return ""
 }
 
 func (b fakeBans) NodesWith(_ context.Context, l bans.List, t bans.Target) banapi.Nodes {

@@ -66,6 +66,7 @@ func newFixture(t testing.TB, db *store.Store) *fixture {
 	s.doc.Admin.Hosts = []string{"example.com", "*.ops.example.org"}
 	s.doc.Auth.APIKeys = &conf.APIKeys{Prefix: "slc"}
 	s.doc.Limits.DefaultTier = "standard"
+	s.doc.WAF.Mode = "detect"
 	s.doc.Routes = []conf.Route{
 		{Name: "/items/*", Limit: &conf.RouteLimit{Limit: conf.Limit{Requests: 10}, By: "tenant"}},
 		{Name: "export"},
@@ -113,7 +114,7 @@ func newFixture(t testing.TB, db *store.Store) *fixture {
 	s.alerts = &alertapi.Group{Alerts: alerts, InForce: inForce, Store: db}
 	s.bans = &banapi.Group{
 		Bans: book.Registry, Cluster: book, FileBans: gateway.FileBans, Save: entries.Save,
-		KeysReachedBy: keys.ReachedBy, InForce: inForce, LogNodes: nodes,
+		KeysReachedBy: keys.ReachedBy, InForce: inForce, LogNodes: nodes, Exemption: book.exemption,
 	}
 	s.config = &configapi.Group{
 		Status: fixedStatus, Config: func() []byte { return []byte("node: {name: gw-1}\n") },
@@ -133,6 +134,7 @@ func newFixture(t testing.TB, db *store.Store) *fixture {
 			&firewallapi.Group{
 				Rules: oneRule{}.Rules, CheckExclusion: gateway.CheckExclusion, DryRun: oneRule{}.DryRun, Store: db,
 				Replay: replay, Explain: explain, LogNodes: nodes, RouteNames: gateway.Routes,
+				InForce: inForce, SettingOf: firewallSetting,
 			},
 			&sessionapi.Group{Sessions: sessions},
 		},

@@ -18,6 +18,7 @@ import (
 
 	"sluice/node/admin/banapi"
 	"sluice/node/admin/logapi"
+	"sluice/waf/bans"
 )
 
 // accessLine returns a line of the access log with the fields that are counted.
@@ -29,6 +30,7 @@ func accessLine(ago time.Duration, client string, status int, more string) strin
 // memoryNode is a node whose log is not in a file.
 type memoryNode struct {
 	name, text string
+	exemption  bans.Exemption
 }
 
 func (n memoryNode) node() logapi.Node { return logapi.Node{Name: n.name, Search: n.Search} }
@@ -39,7 +41,7 @@ func (n memoryNode) Search(ctx context.Context, q logapi.Query) (*logapi.Slice, 
 			each(time.Unix(int64(i), 0), []byte(line))
 		}
 	}
-	return logapi.SearchSlice(ctx, logapi.Source{Recent: recent, GeoIP: where}, q)
+	return logapi.SearchSlice(ctx, logapi.Source{Recent: recent, GeoIP: where, Exemption: n.exemption}, q)
 }
 
 func where(a netip.Addr) (country, asn string) {

@@ -48,7 +48,7 @@ func NewExplainer(d *Deps) *Explainer {
 // in memory.
 func (x *Explainer) source(log string) logapi.Source {
 	x.d.Gateway.CatchUp() // another node may be asking
-	s := logapi.Source{File: x.d.LogFile(log), GeoIP: x.d.Gateway.GeoIP}
+	s := logapi.Source{File: x.d.LogFile(log), GeoIP: x.d.Gateway.GeoIP, Exemption: x.d.Gateway.BanExemption}
 	if log == "access" {
 		s.Recent = func(each func(time.Time, []byte)) {
 			x.d.Traces.Each(func(r *telemetry.Record) { each(r.Time.Add(r.Duration), x.d.AccessLog.Line(r)) })

@@ -43,6 +43,17 @@ func (v *View) allowsAddress(a netip.Addr, now time.Time) bool {
 	return v.rules.lists.allow.Contains(a) || v.bans.AllowsAddress(a, now)
 }
 
+// Exemption is a [bans.Exemption].
+func (v *View) Exemption(network netip.Prefix, id *bans.Identity, now time.Time) string {
+	if v.rules.lists.allow.Covers(network) {
+		return bans.ByAllowlist
+	}
+	if e := v.bans.Allowance(network, id, now); e != nil {
+		return e.Target.String()
+	}
+	return ""
+}
+
 // beforeAuth returns the entry that rejects or delays a request before its credential is known, or nil: that of an
 // address list, a ban, or the client's country or network. It does not look at the allowlist.
 func (v *View) beforeAuth(visit *Visit, now time.Time) *bans.Entry {

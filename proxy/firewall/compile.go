@@ -156,7 +156,7 @@ func (c *compiler) policy(s *routeSettings, tenant string) Policy {
 
 func (c *compiler) requestPolicy(s *routeSettings, tenant string) *RequestPolicy {
 	route, own := &s.route, s.ofTenant(tenant)
-	mode := cmp.Or(own.Mode, route.Mode, s.Mode)
+	mode, threshold := s.inForce(tenant)
 	if mode != "detect" && mode != onlyReport && mode != "block" {
 		return nil
 	}
@@ -186,7 +186,7 @@ func (c *compiler) requestPolicy(s *routeSettings, tenant string) *RequestPolicy
 		exceptions:         exceptions,
 		backgroundGate:     &c.out.gates.background,
 		settings: crs.Settings{
-			Threshold:  cmp.Or(own.Threshold, route.Threshold, s.Threshold),
+			Threshold:  threshold,
 			Exceptions: set.Except(exceptions), Gate: gate, Expects: language, FreeText: freeText,
 			Limits: crs.Limits{
 				Body: int(cmp.Or(route.Body, l.Body)), Arguments: l.Arguments, NameLength: int(l.NameLength),

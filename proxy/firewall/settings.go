@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	"sluice/conf"
 	"sluice/tenant/store"
@@ -59,9 +60,8 @@ func settingsOf(global *conf.WAF, route *conf.Route, rules []store.SecurityRule)
 	}
 	s.Tenants = map[string]conf.WAFTenant{}
 	maps.Copy(s.Tenants, global.Tenants)
-	applies := func(name string) bool { return name == "" || name == route.Path || name == route.Name }
 	for i, x := range global.Exclude {
-		if applies(x.Route) {
+		if isFor(route, x.Route) {
 			s.exclusions = append(s.exclusions, exclusion{
 				Exception: crs.Exception{Rule: x.Rule, Tag: x.Tag, Argument: x.Argument}, tenant: x.Tenant,
 				path: fmt.Sprintf("waf.exclude[%d]", i), unknown: errors.New("no rule has this id or tag"),
@@ -69,7 +69,7 @@ func settingsOf(global *conf.WAF, route *conf.Route, rules []store.SecurityRule)
 		}
 	}
 	for _, x := range rules {
-		if applies(x.Route) {
+		if isFor(route, x.Route) {
 			s.apply(x)
 		}
 	}
@@ -127,6 +127,60 @@ func (s *routeSettings) ofTenant(tenant string) conf.WAFTenant {
 		return conf.WAFTenant{}
 	}
 	return s.Tenants[tenant]
+}
+
+// inForce returns the mode and the threshold for the requests of a tenant. The more specific setting wins.
+func (s *routeSettings) inForce(tenant string) (mode string, threshold int) {
+	own := s.ofTenant(tenant)
+	return cmp.Or(own.Mode, s.route.Mode, s.Mode), cmp.Or(own.Threshold, s.route.Threshold, s.Threshold)
+}
+
+// Setting is how the requests of a route and a tenant are inspected.
+type Setting struct {
+	Mode      string
+	Threshold int
+	// The names of the security rules that set these. They are empty if the configuration does.
+	ModeBy, ThresholdBy string
+}
+
+// SettingOf returns the setting that a route gets for a tenant, or for all others if tenant is empty.
+func SettingOf(global *conf.WAF, route *conf.Route, tenant string, rules []store.SecurityRule) Setting {
+	// Other tenants and exclusions do not matter here, and there may be thousands.
+	file := *global
+	file.Tenants, file.Exclude = map[string]conf.WAFTenant{tenant: global.Tenants[tenant]}, nil
+	var own []store.SecurityRule
+	for _, x := range rules {
+		if isFor(route, x.Route) && (x.Tenant == "" || x.Tenant == tenant) {
+			own = append(own, x)
+		}
+	}
+	slices.SortFunc(own, bySpecificity)
+
+	// Each rule sets its number in place of its values, so that the result shows which rule has won.
+	numbered := slices.Clone(own)
+	for i := range numbered {
+		x := &numbered[i]
+		if x.Mode != "" {
+			x.Mode = strconv.Itoa(i)
+		}
+		if x.Threshold != 0 {
+			x.Threshold = -1 - i
+		}
+	}
+	var s Setting
+	s.Mode, s.Threshold = settingsOf(&file, route, numbered).inForce(tenant)
+	if i, err := strconv.Atoi(s.Mode); err == nil {
+		s.Mode, s.ModeBy = own[i].Mode, own[i].Name
+	}
+	if i := -1 - s.Threshold; i >= 0 {
+		s.Threshold, s.ThresholdBy = own[i].Threshold, own[i].Name
+	}
+	return s
+}
+
+// isFor reports whether a setting for the route with this name or path, or for all if that is empty, applies to route.
+func isFor(route *conf.Route, name string) bool {
+	return name == "" || name == route.Path || name == route.Name
 }
 
 // tenants returns the tenants that have settings or exclusions of their own.

@@ -131,13 +131,16 @@ type Makers struct {
 
 // AllowsIdentity reports whether the allowlist contains the identity.
 func (v *View) AllowsIdentity(id *Identity, now time.Time) bool {
-	s, ns := v.lists[Allowed], now.UnixNano()
+	return v.lists[Allowed].identity(id, now.UnixNano()) != nil
+}
+
+// identity returns the entry for the tenant, the subject or the key of an identity.
+func (s *Set) identity(id *Identity, nowNS int64) *Entry {
 	if s == nil {
-		return false
+		return nil
 	}
-	e := cmp.Or(s.name(Tenant, id.Tenant, ns), s.name(Subject, id.Subject, ns),
-		s.name(Key, id.Key, ns), s.member(id.Tenant, id.Subject, ns))
-	return e != nil
+	return cmp.Or(s.name(Tenant, id.Tenant, nowNS), s.name(Subject, id.Subject, nowNS),
+		s.name(Key, id.Key, nowNS), s.member(id.Tenant, id.Subject, nowNS))
 }
 
 // AfterAuth returns the ban that applies to an identity or its route, or nil. It does not look at the

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"sluice/conf"
@@ -25,6 +26,9 @@ type Group struct {
 	KeysReachedBy func(*api.Call, bans.Target) ([]string, error) // see keyapi.Group.ReachedBy
 	InForce       func() *conf.Document
 	LogNodes      func() []logapi.Node
+	Exemption     bans.Exemption
+
+	changing sync.Mutex // makes the check of a precondition and the change one step, on this node
 }
 
 // AddRoutes implements [api.Group].
@@ -65,16 +69,29 @@ type Ban struct {
 	Except  []string  `json:"except,omitempty"` // of a ban: the targets of its exceptions
 	Keys    []string  `json:"keys,omitempty"`   // API keys that a new ban also blocks; only in its response
 	Hits    uint64    `json:"hits"`             // on all nodes; for a ban of the configuration only on this one
+
+	Revision int64  `json:"revision,omitempty"`  // see revisionOf
+	ExemptBy string `json:"exempt_by,omitempty"` // of a ban that rejects nobody: see [bans.Exemption]
+	Before   *Ban   `json:"before,omitempty"`    // see [Group.current]; only in the response to a new entry
 }
 
 func banOf(e *bans.Entry) Ban {
 	b := Ban{
 		Target: e.Target.String(), Kind: e.KindOn(e.List), Action: e.Action.String(), Reason: e.Reason, By: e.By,
 		Source: e.List.Source(),
-		Since:  e.Since, Until: e.Until, Strikes: e.Strikes, Bans: e.Bans, Hits: e.Count(),
+		Since:  e.Since, Until: e.Until, Strikes: e.Strikes, Bans: e.Bans, Hits: e.Count(), Revision: revisionOf(e),
 	}
 	if e.List == bans.Allowed {
 		b.Action = ""
+	}
+	return b
+}
+
+// withExemption is banOf for a response, which also says whether a ban has no effect.
+func (g *Group) withExemption(e *bans.Entry) Ban {
+	b := banOf(e)
+	if e.List != bans.Allowed {
+		b.ExemptBy = g.Exemption.Of(e.Target)
 	}
 	return b
 }
@@ -100,15 +117,18 @@ func (g *Group) listEntries(c *api.Call, entries []*bans.Entry) error {
 	items := make([]Ban, 0, len(entries))
 	now, hits := time.Now(), g.Cluster.Hits(c.R.Context())
 	exceptions := g.exceptions()
+	onlyNetworks := api.IsTrue(c.Query("networks"))
 	for _, e := range entries {
-		b := banOf(e)
+		isWanted := (kind == "" || e.KindOn(e.List).String() == kind) && (source == "" || e.List.Source() == source)
+		if !isWanted || !e.Until.After(now) || onlyNetworks && !e.IsNetwork() {
+			continue
+		}
+		b := g.withExemption(e)
 		if e.List != bans.Allowed {
 			b.Except = exceptions[b.Target]
 		}
 		b.Hits = max(b.Hits, hits[b.Target])
-		if (kind == "" || b.Kind.String() == kind) && (source == "" || b.Source == source) && b.Until.After(now) {
-			items = append(items, b)
-		}
+		items = append(items, b)
 	}
 	return c.OK(api.Paginate(items, p, func(b Ban) []string {
 		var key string
@@ -133,21 +153,9 @@ type banBody struct {
 // add writes an entry to a list on every node, and replaces an existing entry of the target.
 func (g *Group) add(kind string, l bans.List) api.Handler {
 	return api.WithBody(func(c *api.Call, body banBody) error {
-		e, exceptions, faults := g.parseBanBody(&body, l, c.By.Name)
-		if len(faults) > 0 {
-			return api.Invalid(faults...)
-		}
-		var before any
-		if was := g.Bans.Find(l, e.Target); was != nil {
-			before = banOf(was)
-		}
-		e, err := g.writeBan(e, exceptions, c.DryRun)
+		e, written, err := g.addEntry(c, kind, l, &body)
 		if err != nil {
-			return banError(err)
-		}
-		written := banOf(&e)
-		for _, x := range exceptions {
-			written.Except = append(written.Except, x.Target.String())
+			return err
 		}
 		if l == bans.Banned {
 			g.addReachedKeys(c, &written, &e)
@@ -158,9 +166,42 @@ func (g *Group) add(kind string, l bans.List) api.Handler {
 		if c.DryRun {
 			return c.OK(written)
 		}
-		c.RecordChange(kind, e.Target.String(), before, written)
+		var before any
+		if written.Before != nil && written.Before.Source == l.Source() {
+			before = written.Before
+		}
+		after := written
+		after.Before = nil
+		c.RecordChange(kind, e.Target.String(), before, after)
 		return c.Respond(http.StatusCreated, written)
 	})
+}
+
+// addEntry checks and writes the entry in a request. It also returns the entry's form in the API.
+func (g *Group) addEntry(c *api.Call, kind string, l bans.List, body *banBody) (bans.Entry, Ban, error) {
+	g.changing.Lock()
+	defer g.changing.Unlock()
+	e, exceptions, faults := g.parseBanBody(body, l, c.By.Name)
+	if len(faults) > 0 {
+		return e, Ban{}, api.Invalid(faults...)
+	}
+	c.SetSubject(kind, e.Target.String())
+	was := g.current(l, e.Target)
+	if err := cmp.Or(checkPreconditions(c, kind, e.Target, was), g.checkExceptionsAreNew(c, exceptions)); err != nil {
+		return e, Ban{}, err
+	}
+	e, err := g.writeBan(e, exceptions, c.DryRun)
+	if err != nil {
+		return e, Ban{}, banError(err)
+	}
+	written := g.withExemption(&e)
+	for _, x := range exceptions {
+		written.Except = append(written.Except, x.Target.String())
+	}
+	if was != nil {
+		written.Before = new(banOf(was))
+	}
+	return e, written, nil
 }
 
 // parseBanBody returns the ban or allowlist entry in a request, and the allowlist entries for its member "except".
@@ -172,8 +213,10 @@ func (g *Group) parseBanBody(body *banBody, l bans.List, operator string) (bans.
 		e.Until, faults = api.ParseEnd(body.For, body.Until, bans.MaxFor)
 	} else {
 		ban = g.findBan(body.Ban)
-		if ban == nil || body.For != "" || body.Until != nil {
-			faults.Member("#/ban", "Name a ban that is in force, and give neither for nor until.")
+		if ban == nil {
+			faults.Member("#/ban", "No ban of "+body.Ban+" is in force.")
+		} else if body.For != "" || body.Until != nil {
+			faults.Member("#/ban", "With a ban, give neither for nor until.")
 		}
 	}
 	var err error
@@ -244,6 +287,15 @@ func (g *Group) remove(kind string, lists ...bans.List) api.Handler {
 			return api.BadParameter("target", api.AsSentence(err))
 		}
 		c.SetSubject(kind, t.String())
+		match, err := c.IfMatchOrAny()
+		if err != nil {
+			return err
+		}
+		g.changing.Lock()
+		defer g.changing.Unlock()
+		if match > 0 {
+			return g.removeSeen(c, kind, lists, t, match)
+		}
 		removed, err := g.removeEntries(lists, t)
 		if err != nil {
 			return api.Unavailable(api.AsSentence(err))
@@ -251,7 +303,7 @@ func (g *Group) remove(kind string, lists ...bans.List) api.Handler {
 		if len(removed) == 0 {
 			same := func(e *bans.Entry) bool { return e.Target == t }
 			if kind == "ban" && slices.ContainsFunc(g.FileBans(), same) {
-				return api.Conflict("This ban is in the configuration file. Remove it there and reload.")
+				return errInFile()
 			}
 			return api.NotFound(banWords[kind], t.String())
 		}
@@ -293,9 +345,14 @@ func (g *Group) findMeant(l bans.List, t bans.Target) *bans.Entry {
 	return nil
 }
 
+type liftBody struct {
+	Last, Reason string
+	Revisions    []int64 // unless nil, these select the bans
+}
+
 // liftBans ends the detector's recent bans on every node, for example after a deployment that made customers
 // look like attackers.
-func (g *Group) liftBans(c *api.Call, body struct{ Last, Reason string }) error {
+func (g *Group) liftBans(c *api.Call, body liftBody) error {
 	last, err := conf.ParseDuration(body.Last)
 	if err != nil || last <= 0 {
 		return api.BadMember("#/last", "Say how far back, such as 15m or 2h.")
@@ -303,7 +360,11 @@ func (g *Group) liftBans(c *api.Call, body struct{ Last, Reason string }) error 
 	since := time.Now().Add(-last.Std())
 	lifted := []Ban{}
 	for _, e := range g.Bans.Entries(bans.Detected) {
-		if e.Since.Before(since.Truncate(time.Second)) {
+		isMeant := !e.Since.Before(since.Truncate(time.Second))
+		if body.Revisions != nil {
+			isMeant = slices.Contains(body.Revisions, revisionOf(e))
+		}
+		if !isMeant {
 			continue
 		}
 		for _, l := range []bans.List{bans.Detected, bans.RecentlyBanned} { // also resets the strikes

@@ -48,7 +48,7 @@ func (g *Group) exception(e bans.Entry, ban *bans.Entry) bans.Entry {
 		return e
 	}
 	e.Until = clock.Latest(e.Until, was.Until)
-	e.Reason = was.Reason
+	e.Reason, e.By = was.Reason, was.By
 	e.Bans = slices.Compact(slices.Sorted(slices.Values(append(e.Bans, was.Bans...))))
 	size := 0
 	for _, target := range e.Bans {

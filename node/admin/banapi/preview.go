@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"math"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -50,7 +51,10 @@ type Preview struct {
 	Target string `json:"target"`
 	// Self says that the ban would include the address of the caller.
 	Self bool `json:"self"`
+	// ExemptBy says why the ban would reject nobody: see [bans.Exemption].
+	ExemptBy string `json:"exempt_by,omitempty"`
 	*logapi.Summary
+	logapi.BanCounts
 	Hit map[string][]logapi.TalliedItem `json:"hit"` // by dimension, the top callers whose good requests it would block
 
 	HitTotal map[string]int `json:"hit_total"` // by dimension, the number of such callers, listed or not
@@ -77,16 +81,20 @@ func (g *Group) previewBan(c *api.Call) error {
 	}
 	now := time.Now()
 	by := []string{"tenant", "subject", "key", "address"}
-	q := logapi.CountQuery{By: by, Order: "good", Values: previewValues, StepMS: logapi.StepFor(window).Milliseconds()}
-	conditions := url.Values{}
+	q := logapi.CountQuery{
+		By: by, Order: "good", Values: previewValues, StepMS: logapi.StepFor(window).Milliseconds(), ForBan: true,
+	}
+	conditions := url.Values{"health_checks": {"false"}} // no ban applies to them
 	for _, part := range t.Parts() {
 		conditions.Set(part.Kind.String(), part.Value) // each kind of target is also a log search parameter
 	}
 	p := Preview{
-		Target: t.String(), Self: t.Contains(c.From), Hit: map[string][]logapi.TalliedItem{}, HitTotal: map[string]int{},
+		Target: t.String(), ExemptBy: g.Exemption.Of(t), Hit: map[string][]logapi.TalliedItem{}, HitTotal: map[string]int{},
 	}
+	p.Self = t.Contains(c.From) && g.Exemption(netip.PrefixFrom(c.From, c.From.BitLen()), new(bans.Identity)) == ""
 	since := now.Add(-window)
 	p.Summary = logapi.CountNodes(c.R.Context(), g.LogNodes(), conditions, q, since, now, math.MaxInt, logapi.CountTime)
+	p.BanCounts = p.Summary.Ban
 	for name, items := range p.By {
 		items = slices.DeleteFunc(items, func(i logapi.TalliedItem) bool { return i.Good == 0 })
 		slices.SortFunc(items, func(a, b logapi.TalliedItem) int {
@@ -112,7 +120,7 @@ func (g *Group) showBan(kind string, lists ...bans.List) api.Handler {
 			if e == nil {
 				continue
 			}
-			b := banOf(e)
+			b := g.withExemption(e)
 			b.Hits = max(b.Hits, g.Cluster.Hits(c.R.Context())[b.Target])
 			return c.OK(struct {
 				Ban

@@ -41,7 +41,7 @@ func (g *Group) tenantBans(c *api.Call, tenant string) error {
 	view := bans.NewView(g.Bans, bans.NewSet(file))
 	add := func(id bans.Identity) {
 		id.Tenant = tenant
-		if view.AllowsIdentity(&id, now) || view.AllowsAddress(id.Address, now) {
+		if g.Exemption(netip.PrefixFrom(id.Address, id.Address.BitLen()), &id) != "" {
 			return
 		}
 		for _, e := range []*bans.Entry{view.BeforeAuth(&id.Caller, now), view.AfterAuth(&id, now)} {

@@ -35,6 +35,8 @@ type Exclusion struct {
 	Name     string `json:"name,omitempty"` // of its security rule
 	Rule     int    `json:"rule"`
 	Argument string `json:"argument"`
+	Exists   bool   `json:"exists,omitempty"`   // its security rule was there before the call, which leaves it as it is
+	Revision int64  `json:"revision,omitempty"` // of its security rule, if the call has created that
 }
 
 // FalseAlarm describes a false positive of the firewall: the exclusions that would let the request pass, and the other
@@ -112,7 +114,10 @@ func (g *Group) allowRequest(c *api.Call) error {
 		return api.BadMember("#/tenant_only", "The request has no tenant.")
 	}
 	for i := range x.Exclusions {
-		x.Exclusions[i].Name = x.nameOf(x.Exclusions[i])
+		e := &x.Exclusions[i]
+		e.Name = x.nameOf(*e)
+		_, err := g.Store.Get(c.R.Context(), store.KindSecurityRule, e.Name)
+		e.Exists = err == nil
 	}
 	x.Warning = PathWarning(x.Route, "", x.Exclusions...)
 	if x.Others, err = g.othersOf(c.R.Context(), x, id); err != nil {
@@ -221,12 +226,14 @@ func (g *Group) writeExclusions(c *api.Call, x *FalseAlarm, reason string) error
 		}
 	}
 	for i, e := range x.Exclusions {
-		if _, err := g.Store.Get(c.R.Context(), store.KindSecurityRule, e.Name); err == nil {
+		if e.Exists {
 			continue
 		}
-		if _, err := c.Put(store.KindSecurityRule, e.Name, store.NoRevision, http.StatusOK, rules[i]); err != nil {
+		o, err := c.Put(store.KindSecurityRule, e.Name, store.NoRevision, http.StatusOK, rules[i])
+		if err != nil {
 			return err
 		}
+		x.Exclusions[i].Revision = o.Revision
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sluice/conf"
 	"sluice/internal/netset"
 	"sluice/node/admin/api"
 	"sluice/node/admin/logapi"
@@ -29,11 +30,17 @@ type Group struct {
 	LogNodes   func() []logapi.Node
 	RouteNames api.RouteNames
 	Store      *store.Store
+	InForce    func() *conf.Document
+	// SettingOf is the gateway's own decision between the configuration and the security rules.
+	SettingOf func(global *conf.WAF, route *conf.Route, tenant string, rules []store.SecurityRule) Setting
+
+	history history
 }
 
 // AddRoutes implements [api.Group].
 func (g *Group) AddRoutes(r api.Router) {
 	r.Viewer("GET /api/v1/firewall-rules", g.listFirewallRules)
+	r.Viewer("GET /api/v1/waf:modes", g.showModes)
 	r.Operator("POST /api/v1/waf:test", api.WithBody(g.dryRunFirewall))
 	api.NamedRoutes(r, "address-lists", store.KindAddressList, api.MaxAddressLists, g.checkAddressList)
 	api.NamedRoutes(r, "security-rules", store.KindSecurityRule, api.MaxSecurityRules, g.checkRule)

@@ -13,6 +13,7 @@ import (
 	"sluice/node/admin/api"
 	"sluice/telemetry/segment"
 	"sluice/telemetry/trace"
+	"sluice/waf/bans"
 )
 
 // Node reads the logs of a node, this one or another one. An error means that the node does not respond.
@@ -53,6 +54,8 @@ type Source struct {
 	// nil.
 	Recent func(each func(at time.Time, line []byte))
 	GeoIP  GeoIP
+
+	Exemption bans.Exemption // for [CountQuery.ForBan]; it may be nil
 }
 
 // Slice is a node's response to one [Query]: the next part of the search results, with the newest lines first.
@@ -116,6 +119,9 @@ func SearchSlice(ctx context.Context, log Source, query Query) (*Slice, error) {
 	var lines *counter
 	if query.Count != nil {
 		lines = newCounter(query.Count, log.GeoIP)
+		if query.Count.ForBan {
+			lines.exemption = log.Exemption
+		}
 	}
 	each := func(line []byte, next segment.Cursor) bool {
 		switch {

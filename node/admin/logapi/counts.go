@@ -11,6 +11,7 @@ import (
 
 	"sluice/node/admin/api"
 	"sluice/telemetry/segment"
+	"sluice/waf/bans"
 )
 
 // OutcomeCounts has the number of requests per outcome, in the order of Outcomes. The last element counts the invalid
@@ -70,6 +71,8 @@ type CountQuery struct {
 	Order  string   `json:"order,omitempty"` // the count by which values are ranked: see OutcomeCounts.of
 	StepMS int64    `json:"step_ms"`
 	Values int      `json:"values,omitempty"` // replaces SliceValues, for a query with few dimensions
+	// ForBan asks for [BanCounts]. A node of 0.11.0 ignores it.
+	ForBan bool `json:"for_ban,omitempty"`
 }
 
 // Counts is the result of a node for its part of a search.
@@ -84,6 +87,8 @@ type Counts struct {
 
 	// KnowsOperations is always true. Without it, a node of 0.11.0 drops counts that select or group by operation.
 	KnowsOperations bool `json:"knows_operations"`
+
+	Ban BanCounts `json:"ban,omitzero"`
 }
 
 // counts has the number of requests by their time, or by the values of a dimension.
@@ -115,6 +120,8 @@ func (c *Counts) add(more *Counts) {
 		c.Cut[name] = c.Cut[name] || more.Cut[name]
 	}
 	c.Latency.add(more.Latency)
+	c.Ban.Exempt += more.Ban.Exempt
+	c.Ban.PassedAttacks += more.Ban.PassedAttacks
 	c.First = cmp.Or(more.First, c.First)
 }
 
@@ -138,6 +145,7 @@ type counter struct {
 	timed     bool  // see Counts.Latency; beside other dimensions, it might not fit into a cluster message
 	geoIP     GeoIP
 	addresses map[string]addressLocation
+	exemption bans.Exemption // nil unless the count is for a ban
 }
 
 // addressLocation has the network prefix, the country and the autonomous system of a client address.
@@ -162,6 +170,9 @@ func (c *counter) count(line []byte) {
 		return
 	}
 	l := readFields(line)
+	if c.exemption != nil && !c.result.Ban.count(&l, c.exemption) {
+		return
+	}
 	one := countsOf(&l)
 	c.result.Steps.at(at - at%c.step).add(&one)
 	if c.result.First == 0 || at < c.result.First {

@@ -50,6 +50,8 @@ type Summary struct {
 
 	ByTotal map[string]int `json:"by_total,omitempty"` // by dimension, the number of values, listed or not
 	Cut     []string       `json:"cut,omitempty"`      // dimensions of which a node has reported only its top values
+
+	Ban BanCounts `json:"-"`
 }
 
 // TallyStep has the counts of one step in time.
@@ -142,7 +144,7 @@ func (s *Summary) fill(all *Counts, q CountQuery, top int) {
 		total.add(n)
 		s.Steps = append(s.Steps, TallyStep{time.UnixMilli(at).UTC(), tallyOf(n)})
 	}
-	s.Total = tallyOf(total)
+	s.Total, s.Ban = tallyOf(total), all.Ban
 	for _, name := range q.By {
 		values := all.By[name]
 		s.ByTotal[name] = len(values)

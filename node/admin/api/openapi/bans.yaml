@@ -12,6 +12,7 @@ paths:
         - {name: sort, in: query, description: "target, until, since or hits; - in front reverses the order.", schema: {type: string}}
         - {name: kind, in: query, description: Only bans of this kind of target., schema: {$ref: "#/components/schemas/BanKind"}}
         - {name: source, in: query, description: Only bans from this source., schema: {enum: [operator, detector, file]}}
+        - {name: networks, in: query, description: "true: only networks of more than one address.", schema: {type: boolean}}
       responses:
         "200":
           description: The bans.
@@ -25,11 +26,13 @@ paths:
                   next: {$ref: "#/components/schemas/Next"}
     post:
       summary: Ban a target on every node for a time
-      description: It replaces an operator's ban of the same target.
+      description: "It replaces an operator's ban of the same target. The preconditions also see a ban in the configuration or by the detector, which stays."
       x-role: operator
       tags: [bans]
-      parameters: &dry
-        - {name: dry_run, in: query, description: "true: only return what would be written.", schema: {type: boolean}}
+      parameters: &write
+        - &dry {name: dry_run, in: query, description: "true: only return what would be written.", schema: {type: boolean}}
+        - {$ref: "#/components/parameters/ifMatch"}
+        - {$ref: "#/components/parameters/ifNoneMatch"}
       requestBody:
         required: true
         content:
@@ -51,7 +54,7 @@ paths:
   /api/v1/bans:preview:
     get:
       summary: Count the recent requests that a ban would have rejected
-      description: Counts requests that were rejected anyway, and good ones, from the access logs of all nodes. Nothing is written. Ban exceptions are not considered.
+      description: Counts requests that were rejected anyway, and good ones, from the access logs of all nodes. Nothing is written. Requests that a ban exception or an allowlist exempts now are only in exempt, except on nodes of 0.11.0.
       x-role: viewer
       tags: [bans]
       parameters:
@@ -120,7 +123,7 @@ paths:
       description: This also resets their strikes. Bans of operators stay.
       x-role: operator
       tags: [bans]
-      parameters: *dry
+      parameters: [*dry]
       requestBody:
         required: true
         content:
@@ -132,6 +135,7 @@ paths:
               properties:
                 last: {type: string, description: "How far back, such as 15m or 2h."}
                 reason: {type: string, maxLength: 300, description: Reason for the audit log.}
+                revisions: {type: array, items: {type: integer}, description: "Only the bans with these revisions, as from a dry run, even if they are older by now."}
       responses:
         "200":
           description: The bans that ended or, with dry_run, that would end.
@@ -148,16 +152,17 @@ paths:
       x-role: viewer
       tags: [bans]
       parameters: &item
-        - {name: target, in: path, required: true, description: "As in the list, escaped: 203.0.113.0%2F24.", schema: {type: string}}
+        - &inPath {name: target, in: path, required: true, description: "As in the list, escaped: 203.0.113.0%2F24.", schema: {type: string}}
       responses:
         "200": &onNodes
           description: The entry, and the nodes on which it applies.
           content: {application/json: {schema: {$ref: "#/components/schemas/BanOnNodes"}}}
     delete:
       summary: End a ban of an operator or of the detector on every node
+      description: With If-Match, it ends only the ban with that revision. Otherwise it ends both.
       x-role: operator
       tags: [bans]
-      parameters: *item
+      parameters: &end [*inPath, {$ref: "#/components/parameters/ifMatch"}]
       responses:
         "204": {description: The ban has ended.}
   /api/v1/allowances:
@@ -182,7 +187,7 @@ paths:
       description: An exception for an identity applies only after its credential was verified.
       x-role: operator
       tags: [bans]
-      parameters: *dry
+      parameters: *write
       requestBody:
         required: true
         content:
@@ -212,7 +217,7 @@ paths:
       summary: End a ban exception on every node
       x-role: operator
       tags: [bans]
-      parameters: *item
+      parameters: *end
       responses:
         "204": {description: The exception has ended.}
 components:
@@ -222,20 +227,30 @@ components:
       type: object
       required: [target, kind, reason, source, until, hits]
       additionalProperties: false
-      properties: &entry
-        target: {type: string}
-        kind: {$ref: "#/components/schemas/BanKind"}
-        action: {enum: [block, challenge, tarpit], description: Only for bans.}
-        reason: {type: string}
-        by: {type: string, description: "Name of the operator, or the rule of the detector."}
-        source: {enum: [operator, detector, file]}
-        since: {type: string, format: date-time}
-        until: {type: string, format: date-time}
-        strikes: {type: integer, description: How many times in a row a rule of the detector has matched the target.}
-        bans: {type: array, items: {type: string}, description: "Of an exception: the bans with which it ends."}
-        except: {type: array, items: {type: string}, description: "Of a ban: the exceptions that end with it."}
-        keys: {type: array, items: {type: string}, description: "Of a new ban: the API keys that it reaches because its target has made or rotated them."}
-        hits: {type: integer, description: "Requests to which it applied on all nodes that respond; for a ban of the configuration, only on this node."}
+      properties:
+        before: {$ref: "#/components/schemas/EarlierBan"}
+        <<: &entry
+          target: {type: string}
+          kind: {$ref: "#/components/schemas/BanKind"}
+          action: {enum: [block, challenge, tarpit], description: Only for bans.}
+          reason: {type: string}
+          by: {type: string, description: "Name of the operator, or the rule of the detector."}
+          source: {enum: [operator, detector, file]}
+          since: {type: string, format: date-time}
+          until: {type: string, format: date-time}
+          strikes: {type: integer, description: How many times in a row a rule of the detector has matched the target.}
+          bans: {type: array, items: {type: string}, description: "Of an exception: the bans with which it ends."}
+          except: {type: array, items: {type: string}, description: "Of a ban: the exceptions that end with it."}
+          keys: {type: array, items: {type: string}, description: "Of a new ban: the API keys that it reaches because its target has made or rotated them."}
+          hits: {type: integer, description: "Requests to which it applied on all nodes that respond; for a ban of the configuration, only on this node."}
+          revision: {type: integer, description: "For If-Match, in quotes. It is derived from the content, so a later one need not be higher."}
+          exempt_by: {type: string, description: "Of a ban that rejects nobody: the target of the exception that covers it, or allowlist."}
+    EarlierBan:
+      description: "Of a new ban or exception: the one that its target had. It is replaced if its source is operator."
+      type: object
+      required: [target, kind, reason, source, until, hits]
+      properties:
+        <<: *entry
     BanOnNodes:
       type: object
       required: [target, kind, reason, source, until, hits, nodes, waiting, missing]

@@ -50,6 +50,21 @@ paths:
         "200":
           description: The result for this request.
           content: {application/json: {schema: {$ref: "#/components/schemas/FirewallVerdict"}}}
+  /api/v1/waf:modes:
+    get:
+      summary: The firewall's mode on each route, and the security rules that weaken it
+      description: With rule, it previews that security rule with the given mode, route and tenant. idle and lowered are then empty.
+      x-role: viewer
+      tags: [firewall]
+      parameters:
+        - {name: route, in: query, description: Only the routes with this name or path., schema: {type: string}}
+        - {name: tenant, in: query, description: The modes of routes for this tenant., schema: {type: string}}
+        - {name: rule, in: query, description: The name of a new or changed security rule., schema: {type: string}}
+        - {name: mode, in: query, description: The mode that the rule would set., schema: &mode {enum: ["off", detect, block]}}
+      responses:
+        "200":
+          description: The modes.
+          content: {application/json: {schema: {$ref: "#/components/schemas/FirewallModes"}}}
   /api/v1/requests/{id}/allow:
     post:
       summary: Let a request pass that the firewall took for an attack
@@ -78,6 +93,38 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/FalseAlarm"}}}
 components:
   schemas:
+    FirewallModes:
+      type: object
+      required: [routes, tenants, idle, lowered]
+      additionalProperties: false
+      properties:
+        routes:
+          type: array
+          items:
+            type: object
+            required: [name, mode, configured]
+            additionalProperties: false
+            properties:
+              name: {type: string}
+              mode: *mode
+              rule: {type: string, description: "The security rule that sets the mode. Absent: the configuration does."}
+              configured: {enum: ["off", detect, block], description: The mode without security rules.}
+              before: {enum: ["off", detect, block], description: "In a preview: the present mode."}
+        tenants: {type: array, items: {type: string}, description: Those with a mode of their own.}
+        idle: {type: array, items: {type: string}, description: The security rules whose mode applies nowhere.}
+        lowered:
+          type: array
+          description: >-
+            Modes that are weaker, and thresholds that are higher, than without their rule or in the configuration. A mode is also listed if
+            the audit log has a stronger one for the same rule. restored is the rule without that weakness, and is absent if nothing is left of it.
+          items:
+            type: object
+            required: [setting, rule]
+            additionalProperties: false
+            properties:
+              setting: {enum: [mode, threshold]}
+              rule: {$ref: "#/components/schemas/SecurityRule"}
+              restored: {$ref: "#/components/schemas/SecurityRule"}
     FalseAlarm:
       type: object
       required: [route, exclusions, tried, passes, others]
@@ -94,6 +141,8 @@ components:
               name: {type: string, description: Of the security rule.}
               rule: {type: integer}
               argument: {type: string, description: "The part of requests, such as json.items.*.note."}
+              exists: {type: boolean, description: "The security rule was there before the call, which leaves it as it is."}
+              revision: {type: integer, description: "Of the security rule, if the call has created it."}
         tried: {type: boolean, description: A node still had the request and inspected it again.}
         warning: {type: string, description: "Present if an exclusion is for the path, and so opens other paths of the route."}
         passes: {type: boolean, description: "It was tried, and passes with the exclusions."}

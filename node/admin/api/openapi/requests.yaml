@@ -190,6 +190,9 @@ components:
       properties:
         target: {type: string}
         self: {type: boolean, description: Whether the ban would include the caller's own address.}
+        exempt_by: {type: string, description: "If the ban would reject nobody: the target of the exception that covers it, or allowlist."}
+        exempt: {type: integer, description: Matching requests that an exception or an allowlist exempts. They are in no other count.}
+        passed_attacks: {type: integer, description: "Those of total.attack that got a successful response, as in the mode detect."}
         hit: {type: object, description: "Whose good requests it would have rejected, by tenant, subject, key and address.", additionalProperties: {type: array, items: {$ref: "#/components/schemas/TalliedItem"}}}
         hit_total: {type: object, description: "The number of such callers, listed or not. Raise top to see more.", additionalProperties: {type: integer}}
         <<: *counted
