@@ -165,6 +165,9 @@ func (e *emergency) switchTheFirewall(t *testing.T) {
 	e.Sees("The firewall is off for all routes", "off, by the rule zz")
 	e.closeToasts()
 	e.Click("Restore mode")
+	e.Sees("goes back to block")
+	browser.Picture(t, e.Page, "firewall-restore")
+	e.Click("Restore")
 	e.Gone("The firewall is off")
 	testkit.Await(t, "the rule is as before", isAsBefore)
 
@@ -179,15 +182,12 @@ func (e *emergency) switchTheFirewall(t *testing.T) {
 	e.Sees("The firewall is off for all routes")
 	e.closeToasts()
 	e.Click("Restore mode")
+	e.Click("Restore")
 	e.Gone("The firewall is off")
 	testkit.Await(t, "the mode is as before, with the new threshold", isAsBefore)
 
-	// An undo does not overwrite what somebody else has set since.
-	e.call(t, "PUT", "/security-rules/zz", before, testkit.Header("If-Match", "*")).Want(200)
-	e.Click("Undo")
-	e.Sees("is at revision")
-	if !isAsBefore() {
-		t.Error("the undo has overwritten a later change")
+	if audit := string(e.call(t, "GET", "/audit?limit=1", nil).Body); !strings.Contains(audit, "Restored the mode") {
+		t.Errorf("the audit log lacks the reason: %s", audit)
 	}
 	e.call(t, "DELETE", "/security-rules/zz", nil).Want(204)
 }

@@ -55,8 +55,9 @@ func TestUIOffersTheNextStep(t *testing.T) {
 
 	ban := map[string]string{"target": "tenant=acme", "for": "1h", "reason": "ticket: 7"}
 	admin.Post("/api/v1/bans", testkit.JSON(ban), asOperator).Want(201)
-	open(403, "tenant=acme is banned until", []string{"Lift ban"}, acme)
+	open(403, "tenant=acme is banned until", []string{"Lift ban…"}, acme)
 	browser.Picture(t, p, "request-ban")
+	p.Click("Lift ban…")
 	p.Click("Lift ban")
 	p.Sees("This ban has ended")
 	u.answers(t, acme, served)

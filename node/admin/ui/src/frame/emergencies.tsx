@@ -1,25 +1,22 @@
 import type { ComponentChildren } from "preact";
-import { useMemo } from "preact/hooks";
 import { useHref } from "../address";
 import { api, ok } from "../api/client";
-import { Action, Icon, Time, useLoad } from "../kit";
+import { Action, Ask, exact, Icon, Time, toast, useLoad } from "../kit";
 import { endBypass } from "../pages/bypasses/start";
 import { Person } from "../pages/operators/person";
-import { useFresh } from "../pages/security/changes";
-import { lowering, type Firewall, type StoredRule } from "../pages/security/modes";
+import { NoEffect } from "../pages/security/entry";
 import { Scope } from "../pages/security/scope";
-import { restoreMode, useFirewall } from "../pages/security/stored";
+import { useModes, writeRule, type Modes } from "../pages/security/stored";
 import { may } from "../session";
 
-/** Shows the emergency measures on every page: bypassed rate limits, banned networks and a lowered firewall mode. */
+/** Shows the emergency measures on every page: bypassed rate limits, banned networks and a weakened firewall. */
 export function Emergencies() {
   const href = useHref();
   const bypasses = useLoad((signal) => ok(api.GET("/api/v1/bypasses", { params: { query: { limit: 100 } }, signal })), [], { every: 20_000 });
-  const bans = useLoad((signal) => ok(api.GET("/api/v1/bans", { params: { query: { kind: "address", source: "operator", limit: 1000 } }, signal })), [], { every: 20_000 });
-  const firewall = useFirewall().data;
-  const lowered = useMemo(() => (firewall ? lowering(firewall) : []), [firewall]);
-  const bypassed = useFresh(bypasses).data?.items ?? [];
-  const networks = (useFresh(bans).data?.items ?? []).filter((b) => /\/(?!32$|128$)/.test(b.target));
+  const bans = useLoad((signal) => ok(api.GET("/api/v1/bans", { params: { query: { networks: true, source: "operator", limit: 1000 } }, signal })), [], { every: 20_000 });
+  const lowered = useModes().data?.lowered ?? [];
+  const bypassed = bypasses.data?.items ?? [];
+  const networks = bans.data?.items ?? [];
   if (bypassed.length + networks.length + lowered.length === 0) return null;
   const [first] = networks;
   const showBans = <a href={href("/security", undefined, { tab: "bans" })}>View<span class="minor"> bans</span></a>;
@@ -34,8 +31,10 @@ export function Emergencies() {
       {bypasses.data?.next && (
         <Measure title="More bypasses are in force" action={<a href={href("/bypasses")}>View all</a>}>Only the first {bypassed.length} are shown here.</Measure>
       )}
-      {firewall && <Lowered firewall={firewall} rules={lowered} />}
-      {first && networks.length === 1 && <Measure title={`The network ${first.target} is banned`} action={showBans}><Details {...first} /></Measure>}
+      <Lowered all={lowered} />
+      {first && networks.length === 1 && (
+        <Measure title={`The network ${first.target} is banned`} action={showBans}><Details {...first} /> {first.exempt_by && <NoEffect by={first.exempt_by} />}</Measure>
+      )}
       {first && networks.length > 1 && (
         <Measure title={`${bans.data?.next ? "At least " : ""}${networks.length} networks are banned`} action={showBans}>
           The last ban ends <Time at={networks.map((b) => b.until).toSorted().at(-1) ?? first.until} as="ago" />.
@@ -45,26 +44,43 @@ export function Emergencies() {
   );
 }
 
-/** The rules that lower the firewall's mode. Of more than three, it shows only the number. */
-function Lowered({ firewall, rules }: { firewall: Firewall; rules: readonly StoredRule[] }) {
+/** The settings of rules that weaken the firewall. Of more than three, it shows only the number. */
+function Lowered({ all }: { all: Modes["lowered"] }) {
   const href = useHref();
   const view = <a href={href("/security", undefined, { tab: "rules" })}>View<span class="minor"> rules</span></a>;
-  if (rules.length > 3) {
-    return <Measure title={`${rules.length} rules lower the firewall's mode`} action={view}>They do not expire.</Measure>;
+  if (all.length > 3) {
+    return <Measure title={`${all.length} settings weaken the firewall`} action={view}>They do not expire.</Measure>;
   }
-  const restore = (r: StoredRule) => (
-    <Action run={() => restoreMode(firewall, r)}><span>Restore<span class="minor"> mode</span></span></Action>
-  );
   return (
     <>
-      {rules.map((r) => (
-        <Measure key={r.name} action={may("admin") ? restore(r) : view}
-          title={<>The firewall {r.mode === "off" ? "is off" : "only reports attacks"} for <Scope of={r} /></>}>
-          Set by <Person name={r.updated_by ?? ""} />{r.updated_at && <> at <Time at={r.updated_at} as="minute" /></>}. It
-          does not expire. Reason: “<bdi>{r.reason}</bdi>”
-        </Measure>
-      ))}
+      {all.map((lowered) => {
+        const { setting, rule: r } = lowered;
+        const says = setting === "threshold" ? `The firewall's threshold is raised to ${exact(r.threshold ?? 0)}` : `The firewall ${r.mode === "off" ? "is off" : "only reports attacks"}`;
+        return (
+          <Measure key={`${setting} ${r.name ?? ""}`} action={may("admin") ? <Restore {...lowered} /> : view} title={<>{says} for <Scope of={r} /></>}>
+            Set by <Person name={r.updated_by ?? ""} />{r.updated_at && <> at <Time at={r.updated_at} as="minute" /></>}. It
+            does not expire. Reason: “<bdi>{r.reason}</bdi>”
+          </Measure>
+        );
+      })}
     </>
+  );
+}
+
+function Restore({ setting, rule, restored }: Modes["lowered"][number]) {
+  const name = rule.name ?? "";
+  const restore = async () => {
+    await writeRule(name, rule, restored, `Restored the ${setting} in the admin UI`);
+    toast(`Firewall ${setting} restored`);
+  };
+  const value = restored?.[setting];
+  return (
+    <Ask label={`Restore ${setting}`} title={`Restore the firewall's ${setting}?`} submit="Restore" run={restore}>
+      <p>
+        {value ? <>The {setting} for <Scope of={rule} /> goes back to <strong>{value}</strong>.</>
+          : <>The rule <code>{name}</code> {restored ? `loses its ${setting}` : "is removed"}. The configuration and the other rules then set the {setting} for <Scope of={rule} />.</>}
+      </p>
+    </Ask>
   );
 }
 

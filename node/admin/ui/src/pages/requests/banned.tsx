@@ -1,11 +1,10 @@
 import { useState } from "preact/hooks";
 import { useHref } from "../../address";
 import { api, ApiError, ok, type Schema } from "../../api/client";
-import { Action, Loaded, Time, useLoad } from "../../kit";
+import { follow, Loaded, Time, useLoad } from "../../kit";
 import { may } from "../../session";
-import { useStore } from "../../store";
-import { ExceptionDialog, lift } from "../security/ban";
-import { changes } from "../security/changes";
+import { ExceptionDialog } from "../security/ban";
+import { End, NoEffect } from "../security/entry";
 import { Target } from "../security/target";
 import { identitiesOf, type Line } from "./line";
 import { Offer } from "./offer";
@@ -34,24 +33,22 @@ async function findBan(error: string, signal: AbortSignal): Promise<Schema<"Ban"
 /** The next step for a request that a ban has rejected. */
 export function Banned({ line }: { line: Line }) {
   const href = useHref();
-  const turn = useStore(changes);
   const [exempting, setExempting] = useState(false);
-  // eslint-disable-next-line react-hooks/exhaustive-deps -- turn changes with the bans
-  const load = useLoad((signal) => findBan(line.error ?? "", signal), [line.error, turn]);
+  const load = useLoad((signal) => findBan(line.error ?? "", signal), [line.error], { every: follow });
   const allBans = <a href={href("/security", undefined, { tab: "bans" })}>View bans</a>;
   const callers = [...identitiesOf(line), line.client_ip];
   return (
     <>
       <Loaded of={load} lines={2}>
         {(ban) => !ban ? <Offer text="This ban has ended, or it is set in the configuration file.">{allBans}</Offer> : (
-          <Offer text={<><Target of={ban.target} /> is banned until <Time at={ban.until} as="minute" />.</>}>
-            {may("operator") && <Action look="main" run={() => lift(ban)}>Lift ban</Action>}
+          <Offer text={<><Target of={ban.target} /> is banned until <Time at={ban.until} as="minute" />. {ban.exempt_by && <NoEffect by={ban.exempt_by} />}</>}>
+            {may("operator") && <End kind="ban" of={ban} label="Lift ban…" look="main" />}
             {may("operator") && !callers.includes(ban.target) && <button type="button" onClick={() => setExempting(true)}>Exempt this caller…</button>}
             {allBans}
           </Offer>
         )}
       </Loaded>
-      {exempting && <ExceptionDialog targets={callers} onClose={() => setExempting(false)} />}
+      {exempting && <ExceptionDialog targets={callers} ban={load.data?.target} onClose={() => setExempting(false)} />}
     </>
   );
 }

@@ -1,8 +1,7 @@
 import type { ComponentChildren } from "preact";
 import type { Schema } from "../../api/client";
 import { Badge, exact } from "../../kit";
-import { modesIn } from "../security/modes";
-import { useFirewall } from "../security/stored";
+import { useModes } from "../security/stored";
 import { TenantName } from "../tenants/name";
 
 type Route = Schema<"Route">;
@@ -27,11 +26,10 @@ export function responseWords(a: Schema<"OwnAnswer">): string {
 
 /** Returns a function that names the firewall's mode on a route. The API's routes have only the configured one. */
 export function useModeWords(): (route: Route) => string {
-  const firewall = useFirewall().data;
-  const modeOf = firewall && modesIn(firewall);
+  const modes = new Map(useModes().data?.routes.map((r) => [`${r.configured} ${r.name}`, r]));
   return (route) => {
-    const inForce = route.answer?.kind === "self_service" ? undefined : modeOf?.(route);
-    return inForce?.rule ? `${inForce.mode}, by the rule ${inForce.rule.name ?? ""}` : route.firewall;
+    const inForce = modes.get(`${route.firewall} ${route.name}`); // routes may share a name
+    return inForce?.rule ? `${inForce.mode}, by the rule ${inForce.rule}` : route.firewall;
   };
 }
 

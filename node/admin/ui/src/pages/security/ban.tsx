@@ -1,14 +1,11 @@
-import { useEffect, useState } from "preact/hooks";
-import { api, ApiError, ok, type Schema } from "../../api/client";
-import { Action, Badge, Dialog, exact, Few, Field, Form, Icon, Loaded, toast, useLoad } from "../../kit";
+import { useState } from "preact/hooks";
+import { api, ApiError, ok, onlyNew, type Schema } from "../../api/client";
+import { Badge, Dialog, exact, Few, Field, Form, Loaded, useLoad, useOpened } from "../../kit";
 import { TenantNameAndId } from "../tenants/name";
-import { changed } from "./changes";
+import { Change, Created, Existing, lengths, NoEffect, type Entry } from "./entry";
 import { Target, tenantOf } from "./target";
 
 type Preview = Schema<"BanPreview">;
-type Where = Schema<"BanOnNodes">;
-
-const lengths = [["15m", "15 minutes"], ["1h", "1 hour"], ["6h", "6 hours"], ["24h", "1 day"], ["7d", "7 days"], ["30d", "30 days"]] as const;
 
 interface DialogProps {
   /** Targets that the filters allow. The first is preselected. */
@@ -16,49 +13,53 @@ interface DialogProps {
   onClose: () => void;
 }
 
-/** Creates bans. It shows what they would have rejected, and then on how many nodes they are in force. */
-export function BanDialog({ targets, chosen: first = targets, why, onClose }: DialogProps & { chosen?: readonly string[]; why: string }) {
+/**
+ * Creates bans. It shows what they would have rejected, and then on how many nodes they are in force. A target that is
+ * banned already keeps its ban.
+ */
+export function BanDialog({ onClose, ...live }: DialogProps & { chosen?: readonly string[]; why: string }) {
+  const { targets, chosen: first = targets, why } = useOpened(live);
   const [chosen, setChosen] = useState(first);
   const [except, setExcept] = useState<readonly string[]>([]);
-  const [made, setMade] = useState(false);
+  const [made, setMade] = useState<readonly Entry[]>();
+  const [banned, setBanned] = useState<readonly string[]>([]);
+  const [changing, setChanging] = useState<Entry>();
+  const [exempting, setExempting] = useState<string>();
   const ban = async (values: Record<string, string>) => {
     if (chosen.length === 0) throw new ApiError(422, "Nothing selected", "Select at least one target to ban.");
     const body = { for: values.for ?? "1h", reason: values.reason ?? "", except: [...except] };
-    try {
-      // One after the other, because each ban adds itself to the exceptions. When one is not valid, none is made.
-      for (const dry_run of [true, false]) {
-        for (const target of chosen) await api.POST("/api/v1/bans", { params: { query: { dry_run } }, body: { ...body, target } });
+    // When one is not valid, none is made.
+    for (const target of chosen) await api.POST("/api/v1/bans", { params: { query: { dry_run: true } }, body: { ...body, target } });
+    const created: Entry[] = [];
+    const existing: string[] = [];
+    for (const target of chosen) { // one after the other, because each ban adds itself to the exceptions
+      try {
+        created.push(await ok(api.POST("/api/v1/bans", { headers: onlyNew, body: { ...body, target } })));
+      } catch (error) {
+        if (!(error instanceof ApiError && error.exists)) throw error;
+        existing.push(target);
+        setBanned([...existing]);
+        if (existing.length === chosen.length) throw error;
       }
-    } finally {
-      changed();
     }
-    setMade(true);
+    setBanned(existing);
+    setMade(created);
   };
-  const exempt = async (target: string, yes: boolean) => {
-    if (made && !yes) await removeException(target);
-    for (const of of made && yes ? chosen : []) await api.POST("/api/v1/allowances", { body: { target, ban: of, reason: `exempt from the ban of ${of}` } });
-    if (made) changed();
-    setExcept(yes ? [...except, target] : except.filter((t) => t !== target));
-  };
-  const hits = <Hits targets={chosen} done={made} except={except} exempt={exempt} />;
+  const others = () => banned.map((target) => <Existing key={target} kind="ban" target={target} onChange={setChanging} />);
+  if (changing) return <Change kind="ban" of={changing} onClose={made ? () => setChanging(undefined) : onClose} />;
+  if (exempting) return <ExceptionDialog targets={[exempting]} ban={made?.[0]?.target} onClose={() => setExempting(undefined)} />;
   if (made) {
     return (
-      <Dialog title="Ban created" onClose={onClose}>
-        {chosen.map((target) => <Spread key={target} kind="bans" target={target} />)}
-        {hits}
-        <div class="buttons">
-          <button type="button" class="main" onClick={onClose}>Done</button>
-          <Action run={async () => {
-            for (const target of chosen) await unban(target);
-            onClose();
-          }}>Undo</Action>
-        </div>
-      </Dialog>
+      <Created kind="ban" entries={made} onClose={onClose}>
+        {others()}
+        <Hits targets={chosen} done except={[]} exempt={setExempting} />
+      </Created>
     );
   }
+  const toggle = (target: string) => setExcept(except.includes(target) ? except.filter((t) => t !== target) : [...except, target]);
   return (
     <Dialog title="Create ban" onClose={onClose}>
-      <Form submit="Ban" look="danger" onSubmit={ban} onCancel={onClose}>
+      <Form submit="Ban" look="danger" onSubmit={ban} existing={others} onCancel={onClose}>
         {targets.length < 2 ? <p class="target"><Target of={targets[0] ?? ""} /></p> : (
           <div class="targets" role="group" aria-label="Targets to ban">
             {targets.map((t) => (
@@ -69,7 +70,7 @@ export function BanDialog({ targets, chosen: first = targets, why, onClose }: Di
             ))}
           </div>
         )}
-        {chosen.length > 0 && hits}
+        {chosen.length > 0 && <Hits targets={chosen} done={false} except={except} exempt={toggle} />}
         <Field label="Duration" name="for" options={lengths} value="1h" />
         <Field label="Reason" name="reason" value={why} required help="Shown to other operators." />
       </Form>
@@ -77,42 +78,35 @@ export function BanDialog({ targets, chosen: first = targets, why, onClose }: Di
   );
 }
 
-/** Exempts a target from all bans, for as long as one of them lasts or for a while. */
-export function ExceptionDialog({ targets, onClose }: DialogProps) {
+/** Exempts a target from all bans, for as long as one of them lasts or for a while. ban is one that has hit the caller. */
+export function ExceptionDialog({ onClose, ...live }: DialogProps & { ban?: string | undefined }) {
+  const { targets, ban } = useOpened(live);
   const [target, setTarget] = useState(targets[0] ?? "");
-  const [made, setMade] = useState(false);
+  const [made, setMade] = useState<Entry>();
+  const [changing, setChanging] = useState<Entry>();
   const bans = useLoad((signal) => ok(api.GET("/api/v1/bans", { params: { query: { source: "operator", sort: "-until", limit: 1000 } }, signal })), []);
-  if (made) {
-    return (
-      <Dialog title="Ban exception created" onClose={onClose}>
-        <Spread kind="allowances" target={target} />
-        <div class="buttons">
-          <button type="button" class="main" onClick={onClose}>Done</button>
-          <Action run={async () => {
-            await removeException(target);
-            onClose();
-          }}>Undo</Action>
-        </div>
-      </Dialog>
-    );
-  }
+  if (changing) return <Change kind="exception" of={changing} onClose={onClose} />;
+  if (made) return <Created kind="exception" entries={[made]} onClose={onClose} />;
   const save = async ({ for: length = "24h", reason = "" }: Record<string, string>) => {
-    await api.POST("/api/v1/allowances", { body: { target, reason, ...(length.startsWith("ban ") ? { ban: length.slice(4) } : { for: length }) } });
-    changed();
-    setMade(true);
+    const body = { target, reason, ...(length.startsWith("ban ") ? { ban: length.slice(4) } : { for: length }) };
+    setMade(await ok(api.POST("/api/v1/allowances", { headers: onlyNew, body })));
   };
   return (
     <Dialog title="Exempt from bans" onClose={onClose}>
       <p>Bans and global address lists will not apply to this caller. Authentication and rate limits still apply.</p>
       <Loaded of={bans} lines={4}>
-        {({ items }) => (
-          <Form submit="Exempt" onCancel={onClose} onSubmit={save}>
-            <Caller targets={targets} value={target} onInput={setTarget} />
-            <Field label="Duration" name="for" value={items[0] ? `ban ${items[0].target}` : "24h"}
-              options={[...items.map((b) => [`ban ${b.target}`, `until the ban of ${b.target} ends`] as const), ...lengths]} />
-            <Field label="Reason" name="reason" value="Customer banned by mistake" required />
-          </Form>
-        )}
+        {({ items }) => {
+          const banned = new Set([...(ban ? [ban] : []), ...items.map((b) => b.target)]);
+          const own = ban ?? targets.find((t) => banned.has(t));
+          return (
+            <Form submit="Exempt" onCancel={onClose} onSubmit={save} existing={() => <Existing kind="exception" target={target} onChange={setChanging} />}>
+              <Caller targets={targets} value={target} onInput={setTarget} />
+              <Field label="Duration" name="for" pointer="#/ban" value={own ? `ban ${own}` : "24h"}
+                options={[...lengths, ...[...banned].map((of) => [`ban ${of}`, `until the ban of ${of} ends`] as const)]} />
+              <Field label="Reason" name="reason" value="Customer banned by mistake" required />
+            </Form>
+          );
+        }}
       </Loaded>
     </Dialog>
   );
@@ -133,7 +127,8 @@ interface HitsProps {
   done: boolean;
   /** Who is exempt for as long as the bans last. */
   except: readonly string[];
-  exempt: (target: string, yes: boolean) => Promise<void>;
+  /** Exempts a caller, or takes that back. */
+  exempt: (target: string) => void;
 }
 
 /** What the bans would have rejected in the last 15 minutes. */
@@ -170,17 +165,21 @@ function customers(previews: readonly Preview[]): { kind: string; value: string;
 }
 
 function Verdict({ previews, done, except, exempt }: Omit<HitsProps, "targets"> & { previews: readonly Preview[] }) {
-  const sum = (of: (t: Schema<"Tally">) => number) => previews.reduce((n, p) => n + of(p.total), 0);
-  const good = sum((t) => t.good);
+  const sum = (of: (p: Preview) => number | undefined) => previews.reduce((n, p) => n + (of(p) ?? 0), 0);
+  const good = sum((p) => p.total.good);
+  const attacks = sum((p) => p.passed_attacks);
+  const exempted = sum((p) => p.exempt);
   const callers = customers(previews);
   const unlisted = good - callers.reduce((n, c) => n + c.good, 0);
   const partial = previews.find((p) => p.sample || !p.complete || p.missing.length > 0);
   return (
     <>
       {previews.some((p) => p.self) && <p><Badge state="bad">This includes you</Badge> Your own IP address matches this ban.</p>}
+      {!done && previews.map((p) => p.exempt_by && <p key={p.target}><NoEffect by={p.exempt_by} />{previews.length > 1 && <> It is that of <Target of={p.target} />.</>}</p>)}
       <p>{done ? "In the last 15 minutes, the banned callers sent:" : "In the last 15 minutes, this ban would have rejected:"}</p>
       <dl>
-        <div><dd>{exact(sum((t) => t.refused + t.failed))}</dd><dt>unsuccessful requests</dt></div>
+        <div><dd>{exact(Math.max(sum((p) => p.total.refused + p.total.failed) - attacks, 0))}</dd><dt>unsuccessful requests</dt></div>
+        {attacks > 0 && <div><dd>{exact(attacks)}</dd><dt>{attacks === 1 ? "attack" : "attacks"} that got through</dt></div>}
         <div class={good > 0 ? "warn" : "fine"}><dd>{exact(good)}</dd><dt>successful requests</dt></div>
       </dl>
       <Few of={callers} first={5} beyond={previews.some(isCut) && "Preview a narrower ban to see the others."}>
@@ -189,15 +188,16 @@ function Verdict({ previews, done, except, exempt }: Omit<HitsProps, "targets"> 
             {shown.map((c) => (
               <li key={c.target}>
                 <span>{c.kind} <strong>{c.kind === "tenant" ? <TenantNameAndId id={c.value} /> : c.value}</strong>, {exact(c.good)} successful</span>
-                {except.includes(c.target) ? ( // a toast would be covered by the dialog, so the button to undo is here
-                  <span class="exempt"><Badge state="good">Exempt until the ban ends</Badge><Action look="quiet" run={() => exempt(c.target, false)}>Remove</Action></span>
-                ) : <Action title={`Exempt ${c.target} until the ban ends`} run={() => exempt(c.target, true)}>Exempt</Action>}
+                {except.includes(c.target) ? (
+                  <span class="exempt"><Badge state="good">Exempt until the ban ends</Badge><button type="button" class="quiet" onClick={() => exempt(c.target)}>Remove</button></span>
+                ) : <button type="button" title={`Exempt ${c.target} until the ban ends`} onClick={() => exempt(c.target)}>Exempt</button>}
               </li>
             ))}
           </ul>
         )}
       </Few>
       {unlisted > 0 && <p class="rest">Other callers, such as anonymous ones, sent {exact(unlisted)} of the successful requests. Find them under Requests.</p>}
+      {exempted > 0 && <p class="rest">Not counted: {exact(exempted)} of exempt callers, whom no ban rejects.</p>}
       {partial && <p><small>{gaps(partial)}</small></p>}
     </>
   );
@@ -206,51 +206,4 @@ function Verdict({ previews, done, except, exempt }: Omit<HitsProps, "targets"> 
 function gaps(p: Preview): string {
   if (p.missing.length > 0) return `These numbers exclude ${p.missing.join(", ")}, which did not respond.`;
   return p.sample ? "Only recent requests in memory are counted. More successful requests may be affected." : "There were too many requests to count. The actual numbers are higher.";
-}
-
-/** On how many nodes a ban or an exception is in force. It reloads until all nodes have it. */
-function Spread({ kind, target }: { kind: "bans" | "allowances"; target: string }) {
-  const [done, setDone] = useState(false);
-  const where = useLoad(
-    (signal) => ok<Where>(kind === "bans"
-      ? api.GET("/api/v1/bans/{target}", { params: { path: { target } }, signal })
-      : api.GET("/api/v1/allowances/{target}", { params: { path: { target } }, signal })),
-    [kind, target],
-    { every: done ? 0 : 1000 },
-  );
-  const data = where.data;
-  useEffect(() => {
-    if (data && data.waiting.length + data.missing.length === 0) setDone(true);
-  }, [data]);
-  return (
-    <Loaded of={where} lines={1}>
-      {({ nodes, waiting, missing, until }) => {
-        const all = nodes.length + waiting.length + missing.length;
-        return (
-          <p>
-            <Target of={target} /><br />
-            <Badge state={nodes.length === all ? "good" : "warn"}>In force on {nodes.length} of {all} {all === 1 ? "node" : "nodes"}</Badge>{" "}
-            until {new Date(until).toLocaleString([], { dateStyle: "medium", timeStyle: "short" })}
-            {missing.length > 0 && <><br /><Icon name="warning" /> {missing.join(", ")} did not respond, and will apply it after reconnecting.</>}
-          </p>
-        );
-      }}
-    </Loaded>
-  );
-}
-
-export async function removeException(target: string): Promise<void> {
-  await api.DELETE("/api/v1/allowances/{target}", { params: { path: { target }, query: { reason: "ended in the admin UI" } } });
-  changed();
-}
-
-/** Lifts a ban, and offers to undo that. */
-export async function lift({ target, reason, until, action, except }: Schema<"Ban">): Promise<void> {
-  await unban(target);
-  toast(`Ban of ${target} lifted`, () => api.POST("/api/v1/bans", { body: { target, reason, until, action, except } }).then(changed));
-}
-
-async function unban(target: string): Promise<void> {
-  await api.DELETE("/api/v1/bans/{target}", { params: { path: { target }, query: { reason: "ended in the admin UI" } } });
-  changed();
 }

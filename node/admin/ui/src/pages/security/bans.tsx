@@ -1,11 +1,10 @@
 import { useState } from "preact/hooks";
 import { useHref, useQuery } from "../../address";
-import { api, ok, type Schema } from "../../api/client";
-import { Action, Badge, Choice, Dialog, Empty, exact, Few, Field, Filters, Form, Icon, Loaded, short, Table, Time, toast, useLoad, type Column } from "../../kit";
+import { api, ApiError, ok, type Schema } from "../../api/client";
+import { Badge, Choice, Dialog, Empty, exact, Few, Field, Filters, follow, Form, Icon, Loaded, short, Table, Time, toast, useLoad, type Column } from "../../kit";
 import { may } from "../../session";
-import { useStore } from "../../store";
-import { BanDialog, ExceptionDialog, lift, removeException } from "./ban";
-import { changed, changes, useFresh } from "./changes";
+import { BanDialog, ExceptionDialog } from "./ban";
+import { End, NoEffect, tryEntry, type Kind } from "./entry";
 import { Person } from "../operators/person";
 import { Target } from "./target";
 
@@ -20,16 +19,9 @@ function filterOf({ kind, target }: { kind: string; target: string }): Record<st
   return { [kind]: kind === "address" ? target : target.slice(kind.length + 1) };
 }
 
-function End({ ban, kind }: { ban: Ban; kind: "ban" | "exception" }) {
+function Ending({ ban, kind }: { ban: Ban; kind: Kind }) {
   if (!may("operator")) return null;
-  if (ban.source === "file") return <small>set in the configuration</small>;
-  if (kind === "ban") return <Action run={() => lift(ban)}>Lift</Action>;
-  const { target, reason, until } = ban;
-  const remove = async () => {
-    await removeException(target);
-    toast(`Exception for ${target} removed`, () => api.POST("/api/v1/allowances", { body: { target, reason, until } }).then(changed));
-  };
-  return <Action run={remove}>Remove</Action>;
+  return ban.source === "file" ? <small>set in the configuration</small> : <End kind={kind} of={ban} />;
 }
 
 const latest = { sort: "-since", limit: 6 };
@@ -37,10 +29,8 @@ const latest = { sort: "-since", limit: 6 };
 /** The latest bans and exceptions, each with its end. */
 export function InForce() {
   const href = useHref();
-  const bans = useLoad((signal) => ok(api.GET("/api/v1/bans", { params: { query: latest }, signal })), [], { every: 15_000 });
-  const exceptions = useLoad((signal) => ok(api.GET("/api/v1/allowances", { params: { query: latest }, signal })), [], { every: 15_000 });
-  useFresh(bans);
-  useFresh(exceptions);
+  const bans = useLoad((signal) => ok(api.GET("/api/v1/bans", { params: { query: latest }, signal })), [], { every: follow });
+  const exceptions = useLoad((signal) => ok(api.GET("/api/v1/allowances", { params: { query: latest }, signal })), [], { every: follow });
   const all = [
     ...(bans.data?.items ?? []).map((ban) => ({ ban, kind: "ban" as const })),
     ...(exceptions.data?.items ?? []).map((ban) => ({ ban, kind: "exception" as const })),
@@ -56,8 +46,9 @@ export function InForce() {
                 <div>
                   <Badge state={kind === "ban" ? "bad" : "good"}>{kind === "ban" ? "Banned" : "Exempt"}</Badge> <Target of={ban.target} />
                   <small> ends {ban.bans && "with its ban, "}<Time at={ban.until} as="ago" />{kind === "ban" && <> · {short(ban.hits)} hits</>} · {ban.reason}{ban.by && <> (<Person name={ban.by} />)</>}</small>
+                  {ban.exempt_by && <small class="below"><NoEffect by={ban.exempt_by} /></small>}
                 </div>
-                <End ban={ban} kind={kind} />
+                <Ending ban={ban} kind={kind} />
               </li>
             ))}
           </ul>
@@ -72,18 +63,17 @@ export function InForce() {
 
 /** All bans and exceptions, and the callers that the detector watches. */
 export function Bans() {
-  const turn = useStore(changes);
-  const [adding, setAdding] = useState<"ban" | "exception">();
+  const [adding, setAdding] = useState<Kind>();
   const [targets, setTargets] = useState<string[]>();
-  const columns = (kind: "ban" | "exception"): Column<Ban>[] => [
-    { title: "Target", cell: (b) => <Target of={b.target} />, text: (b) => b.target, sort: "target" },
+  const columns = (kind: Kind): Column<Ban>[] => [
+    { title: "Target", cell: (b) => <><Target of={b.target} />{b.exempt_by && <small class="below"><NoEffect by={b.exempt_by} /></small>}</>, text: (b) => b.target, sort: "target" },
     ...(kind === "ban" ? [{ title: "Action", cell: (b: Ban) => actions[b.action ?? ""] ?? b.action, text: (b: Ban) => b.action, minor: true }] : []),
     { title: "Reason", cell: (b) => b.reason, text: (b) => b.reason },
     { title: "Created by", cell: (b) => <Person name={b.by ?? b.source} />, text: (b) => b.by ?? b.source, minor: true },
     { title: "Created", cell: (b) => b.since && <Time at={b.since} />, text: (b) => b.since, sort: "since", minor: true },
     { title: "Ends", cell: (b) => <><Time at={b.until} as="ago" />{b.bans && <small class="below">with its ban</small>}</>, text: (b) => b.until, sort: "until" },
     ...(kind === "ban" ? [{ title: "Hits", minor: true, cell: (b: Ban) => exact(b.hits), text: (b: Ban) => b.hits, sort: "hits", number: true }] : []),
-    { title: "", cell: (b) => <End ban={b} kind={kind} /> },
+    { title: "", cell: (b) => <Ending ban={b} kind={kind} /> },
   ];
   return (
     <>
@@ -97,16 +87,17 @@ export function Bans() {
       <Filters>
         <Choice name="by" label="Source" options={[["", "All"], ["operator", "Operators"], ["detector", "Detector"], ["file", "Configuration"]]} />
       </Filters>
-      <BanTable turn={turn} columns={columns("ban")} />
+      <BanTable columns={columns("ban")} />
       <h2>Ban exceptions</h2>
-      <Table name="ban exceptions" prefix="a." order="until" columns={columns("exception")} deps={[turn]} every={15_000} id={(b) => b.target}
+      <Table name="ban exceptions" prefix="a." order="until" columns={columns("exception")} deps={[]} every={follow} id={(b) => b.target}
+        more={[["Ends with the bans", (b) => b.bans?.join("; ")]]}
         load={(page, signal) => ok(api.GET("/api/v1/allowances", { params: { query: page }, signal }))}
         empty={<p class="none">No exceptions. Add one for your office network, or for a customer who was banned by mistake.</p>} />
       <Suspects onBan={(t) => {
         setTargets([t]);
         setAdding("ban");
       }} />
-      {adding && !targets && <Ask title={adding === "ban" ? "New ban" : "New ban exception"} ban={adding === "ban"} onClose={() => setAdding(undefined)} onTargets={setTargets} />}
+      {adding && !targets && <Targets kind={adding} onClose={() => setAdding(undefined)} onTargets={setTargets} />}
       {adding === "ban" && targets && <BanDialog targets={targets} why="" onClose={close} />}
       {adding === "exception" && targets && <ExceptionDialog targets={targets} onClose={close} />}
     </>
@@ -118,24 +109,26 @@ export function Bans() {
   }
 }
 
-function BanTable({ turn, columns }: { turn: number; columns: Column<Ban>[] }) {
+function BanTable({ columns }: { columns: Column<Ban>[] }) {
   const [{ by = "" }] = useQuery();
   return (
-    <Table name="bans" order="until" columns={columns} deps={[turn, by]} every={15_000} id={(b) => `${b.source} ${b.target}`}
+    <Table name="bans" order="until" columns={columns} deps={[by]} every={follow} id={(b) => `${b.source} ${b.target}`}
+      more={[["Source", (b) => b.source], ["Exceptions", (b) => b.except?.join("; ")], ["Overridden by", (b) => b.exempt_by]]}
       load={(page, signal) => ok(api.GET("/api/v1/bans", { params: { query: { ...page, ...(by && { source: by as "operator" }) } }, signal }))}
       empty={<Empty title="No active bans"><p>Use the Attacks tab to find and ban an attacker.</p></Empty>} />
   );
 }
 
 /** Asks for targets, and has the API check and normalize them. */
-function Ask({ title, ban, onTargets, onClose }: { title: string; ban: boolean; onTargets: (targets: string[]) => void; onClose: () => void }) {
+function Targets({ kind, onTargets, onClose }: { kind: Kind; onTargets: (targets: string[]) => void; onClose: () => void }) {
+  const ban = kind === "ban";
   return (
-    <Dialog title={title} onClose={onClose}>
+    <Dialog title={ban ? "New ban" : "New ban exception"} onClose={onClose}>
       <Form submit="Next" onCancel={onClose} onSubmit={async ({ target = "" }) => {
-        const path = ban ? "/api/v1/bans" : "/api/v1/allowances";
         // Only lists of addresses are split within a line: other values may have commas and spaces.
         const texts = target.split("\n").flatMap((line) => (line.includes("=") ? line : line.split(/[\s,;]+/))).map((t) => t.trim()).filter(Boolean);
-        const would = await Promise.all(texts.map((text) => ok(api.POST(path, { params: { query: { dry_run: true } }, body: { target: text, for: "1h", reason: "dry run" } }))));
+        if (texts.length === 0) throw new ApiError(422, "No target", "Enter a target, such as 203.0.113.0/24.");
+        const would = await Promise.all(texts.map((text) => tryEntry(kind, text)));
         onTargets([...new Set(would.map((b) => b.target))]);
       }}>
         <Field label="Target" name="target" type={ban ? "area" : "text"} required autoFocus placeholder="203.0.113.0/24"
@@ -152,31 +145,37 @@ function banCount(bans: readonly Ban[]): string {
 
 /** Lifts the detector's latest bans. After a bad deployment, customers can look like attackers. */
 function Lift() {
-  const [found, setFound] = useState<Ban[]>();
-  const liftRecent = (dry: boolean) => ok(api.POST("/api/v1/bans:lift", { params: { query: { dry_run: dry } }, body: { last: "15m", reason: "false positive" } }));
+  const [open, setOpen] = useState(false);
   return (
     <>
-      <Action run={async () => setFound((await liftRecent(true)).lifted)}>Lift recent automatic bans</Action>
-      {found && (
-        <Dialog title="Lift recent automatic bans?" onClose={() => setFound(undefined)}>
-          <p>{found.length === 0 ? "The detector created no bans in the last 15 minutes." : `The detector created ${banCount(found)} in the last 15 minutes.`}</p>
-          <Few of={found} first={10}>
-            {(shown) => <ul>{shown.map((b) => <li key={b.target}><Target of={b.target} /> <small>{b.reason}</small></li>)}</ul>}
-          </Few>
-          <div class="buttons">
-            {found.length > 0 && (
-              <Action look="main" run={async () => {
-                const { lifted } = await liftRecent(false);
-                changed();
-                setFound(undefined);
-                toast(`${banCount(lifted)} lifted`);
-              }}>Lift {banCount(found)}</Action>
-            )}
-            <button type="button" onClick={() => setFound(undefined)}>Cancel</button>
-          </div>
-        </Dialog>
-      )}
+      <button type="button" onClick={() => setOpen(true)}>Lift recent automatic bans</button>
+      {open && <LiftDialog onClose={() => setOpen(false)} />}
     </>
+  );
+}
+
+/** It lifts only the bans that it has shown. */
+function LiftDialog({ onClose }: { onClose: () => void }) {
+  const body = { last: "15m", reason: "false positive" };
+  const found = useLoad((signal) => ok(api.POST("/api/v1/bans:lift", { params: { query: { dry_run: true } }, body, signal })), []);
+  const lift = async (seen: readonly Ban[]) => {
+    const { lifted } = await ok(api.POST("/api/v1/bans:lift", { body: { ...body, revisions: seen.map((b) => b.revision ?? 0) } }));
+    toast(`${banCount(lifted)} lifted`);
+    onClose();
+  };
+  return (
+    <Dialog title="Lift recent automatic bans?" onClose={onClose}>
+      <Loaded of={found} lines={3}>
+        {({ lifted: seen }) => seen.length === 0 ? <p>The detector created no bans in the last 15 minutes.</p> : (
+          <Form submit={`Lift ${banCount(seen)}`} onSubmit={() => lift(seen)} onCancel={onClose}>
+            <p>The detector created {banCount(seen)} in the last 15 minutes.</p>
+            <Few of={seen} first={10}>
+              {(shown) => <ul>{shown.map((b) => <li key={b.target}><Target of={b.target} /> <small>{b.reason}</small></li>)}</ul>}
+            </Few>
+          </Form>
+        )}
+      </Loaded>
+    </Dialog>
   );
 }
 

@@ -1,12 +1,12 @@
 import { useState } from "preact/hooks";
 import { api, ok, type Schema } from "../../api/client";
 import { Dialog, exact, Few, Field, Form, Loaded, useLoad } from "../../kit";
+import { Person } from "../operators/person";
 import { TenantField } from "../tenants/field";
 import { TenantNameAndId } from "../tenants/name";
-import type { StoredRule } from "./modes";
 import { useRuleWords } from "./rulewords";
 import { NoExpiry } from "./setting";
-import { changeRule, fetchRules, freeName } from "./stored";
+import { changeRule, checkRule, fetchRules, freeName, type StoredRule } from "./stored";
 
 interface Props {
   /** The rule to exclude. Without one, the dialog asks for a rule or a tag. */
@@ -24,7 +24,23 @@ interface Props {
  * Excludes a firewall rule, or all with a tag, for a route, tenant or argument. It first shows how often the rule
  * matched there in the last 24 hours.
  */
-export function Exclude({ rule: fixed, edited, onClose, ...suggested }: Props) {
+export function Exclude(props: Props) {
+  const [edited, setEdited] = useState(props.edited);
+  const rules = useLoad(fetchRules, []); // only once, so that a repeated submit chooses the same name
+  const title = props.rule ? `Exclude rule ${props.rule}` : "New exclusion";
+  return (
+    <Dialog title={edited ? `Edit ${edited.name ?? ""}` : title} onClose={props.onClose}>
+      <Loaded of={rules} lines={6}>
+        {(all) => <Exclusion key={edited?.name} {...props} edited={edited} rules={all} onEdit={setEdited} />}
+      </Loaded>
+    </Dialog>
+  );
+}
+
+const conditions = ["rule", "tag", "route", "tenant", "argument"] as const;
+
+function Exclusion({ rule: fixed, edited, rules, onEdit, onClose, ...suggested }: Props & { rules: readonly StoredRule[]; onEdit: (rule: StoredRule) => void }) {
+  const [name, setName] = useState("");
   const given = edited ?? suggested;
   const [what, setWhat] = useState(String(fixed ?? edited?.rule ?? edited?.tag ?? ""));
   const [tenant, setTenant] = useState(given.tenant ?? "");
@@ -32,17 +48,19 @@ export function Exclude({ rule: fixed, edited, onClose, ...suggested }: Props) {
   const rule = /^\s*\d+\s*$/.test(what) ? Number(what) : undefined;
   const message = useRuleWords(true)?.get(String(rule))?.message;
   const save = async ({ what = "", tenant, route, argument, reason = "" }: Record<string, string>) => {
-    const name = edited?.name ?? freeName(await fetchRules(), [what, tenant, route, argument]);
     const scope = { ...(tenant && { tenant }), ...(route && { route }), ...(argument && { argument }) };
     const excluded = rule === undefined ? { tag: what } : { rule };
-    await changeRule(name, edited, { ...excluded, ...scope, reason }, `${rule ? "Rule" : "Tag"} ${what} excluded`);
+    const next = await checkRule(rules, { ...excluded, ...scope, reason });
+    const same = rules.find((r) => conditions.every((c) => r[c] === next[c]));
+    const name = (edited ?? same)?.name ?? freeName(rules, [what, next.tenant, route, argument]);
+    setName(name);
+    await changeRule(name, edited, next, `${rule ? "Rule" : "Tag"} ${what} excluded`);
     onClose();
   };
-  const title = fixed ? `Exclude rule ${fixed}` : "New exclusion";
   return (
-    <Dialog title={edited ? `Edit ${edited.name ?? ""}` : title} onClose={onClose}>
+    <>
       {fixed && <p>{message}</p>}
-      <Form submit="Exclude" onSubmit={(v) => save({ ...v, what: what.trim() })} onCancel={onClose}>
+      <Form submit="Exclude" onSubmit={(v) => save({ ...v, what: what.trim() })} existing={() => <Existing name={name} onEdit={onEdit} />} onCancel={onClose}>
         {!fixed && (
           <Field label="Rule ID or tag" name="what" pointer={rule === undefined ? "#/tag" : "#/rule"} value={what}
             onInput={setWhat} required autoFocus help={message ?? "For example, 942100 or attack-sqli."} />
@@ -60,7 +78,21 @@ export function Exclude({ rule: fixed, edited, onClose, ...suggested }: Props) {
         <Field label="Reason" name="reason" value={edited?.reason} required placeholder="Forum posts contain SQL" />
         <NoExpiry />
       </Form>
-    </Dialog>
+    </>
+  );
+}
+
+function Existing({ name, onEdit }: { name: string; onEdit: (rule: StoredRule) => void }) {
+  const found = useLoad((signal) => ok(api.GET("/api/v1/security-rules/{name}", { params: { path: { name } }, signal })), [name]);
+  return (
+    <Loaded of={found} lines={1}>
+      {(r) => (
+        <p>
+          <Person name={r.updated_by ?? ""} /> has made this exclusion. Reason: “<bdi>{r.reason}</bdi>”{" "}
+          <button type="button" onClick={() => onEdit(r)}>Edit this exclusion</button>
+        </p>
+      )}
+    </Loaded>
   );
 }
 
@@ -94,9 +126,11 @@ function Trial({ rule, tenant, route }: { rule: number; tenant: string; route: s
   return (
     <section class="hits" aria-label="Matches in the last 24 hours">
       <Loaded of={trial} lines={2}>
-        {({ total, by }) => (
+        {({ total, by, complete, sample, missing }) => (
           <>
-            <p>In the last 24 hours, this rule matched <strong>{exact(total.requests)}</strong> {total.requests === 1 ? "request" : "requests"} in this scope.</p>
+            <p>In the last 24 hours, this rule matched {!complete && "at least "}<strong>{exact(total.requests)}</strong> {total.requests === 1 ? "request" : "requests"} in this scope.</p>
+            {missing.length > 0 && <p><small>This excludes {missing.join(", ")}, which did not respond.</small></p>}
+            {sample && <p><small>Only recent requests in memory are counted.</small></p>}
             {total.requests > 0 && <Callers by={by} />}
           </>
         )}

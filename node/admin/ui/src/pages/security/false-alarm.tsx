@@ -1,11 +1,11 @@
 import { useState } from "preact/hooks";
 import { useHref } from "../../address";
-import { api, ok, type Schema } from "../../api/client";
+import { api, ApiError, ok, type Schema } from "../../api/client";
 import { Badge, Dialog, exact, Field, Form, Loaded, Rest, Time, toast, useLoad } from "../../kit";
 import { TenantName, useTenantName } from "../tenants/name";
-import { changed } from "./changes";
 import { useRuleWords } from "./rulewords";
 import { NoExpiry } from "./setting";
+import { undone, writeRule } from "./stored";
 
 type Trial = Schema<"FalseAlarm">;
 
@@ -15,26 +15,29 @@ type Trial = Schema<"FalseAlarm">;
  */
 export function FalseAlarm({ id, tenant, onClose }: { id: string; tenant: string | undefined; onClose: () => void }) {
   const [tenantOnly, setTenantOnly] = useState(false);
+  const href = useHref();
   const name = useTenantName(tenant ?? "");
-  const path = "/api/v1/requests/{id}/allow";
   const trial = useLoad(
-    (signal) => ok(api.POST(path, { params: { path: { id }, query: { dry_run: true } }, body: { tenant_only: tenantOnly }, signal })),
+    (signal) => ok(api.POST("/api/v1/requests/{id}/allow", { params: { path: { id }, query: { dry_run: true } }, body: { tenant_only: tenantOnly }, signal })),
     [id, tenantOnly],
   );
   const save = async (v: Record<string, string>) => {
-    const { exclusions } = await ok(api.POST(path, { params: { path: { id } }, body: { tenant_only: tenantOnly, reason: v.reason ?? "" } }));
-    changed();
+    const { exclusions } = await ok(api.POST("/api/v1/requests/{id}/allow", { params: { path: { id } }, body: { tenant_only: tenantOnly, reason: v.reason ?? "" } }));
+    const created = exclusions.filter((e) => !e.exists);
+    if (created.length === 0) throw new ApiError(412, "Exists already", "These rules are excluded already. Nothing was changed.");
     toast("Rules excluded", async () => {
-      for (const { name } of exclusions) await api.DELETE("/api/v1/security-rules/{name}", { params: { path: { name } } });
-      changed();
+      for (const e of created) await writeRule(e.name, e, undefined, undone);
     });
     onClose();
   };
+  const viewRules = <a href={href("/security", undefined, { tab: "rules" })} onClick={onClose}>View exclusions</a>;
   return (
     <Dialog title="Exclude matching rules" onClose={onClose}>
       <Loaded of={trial} lines={6}>
-        {(x) => x.exclusions.length === 0 || (x.tried && !x.passes) ? <Outcome x={x} /> : (
-          <Form submit="Exclude" onSubmit={save} onCancel={onClose}>
+        {(x) => x.exclusions.length === 0 || (x.tried && !x.passes) ? <Outcome x={x} /> : x.exclusions.every((e) => e.exists) ? (
+          <><Exclusions x={x} /><p>All of these exclusions exist already. {viewRules}</p></>
+        ) : (
+          <Form submit="Exclude" onSubmit={save} existing={() => viewRules} onCancel={onClose}>
             <Exclusions x={x} />
             <Outcome x={x} />
             {x.warning && <p><Badge state="warn">Whole route</Badge> {x.warning}</p>}
@@ -61,7 +64,7 @@ function Exclusions({ x }: { x: Trial }) {
           <p>On the route <code>{x.route}</code>, these rules will skip <code>{argument}</code>:</p>
           <ul>
             {x.exclusions.filter((e) => e.argument === argument).map((e) => (
-              <li key={e.rule}>{words?.get(String(e.rule))?.message} <small>rule {e.rule}</small></li>
+              <li key={e.rule}>{words?.get(String(e.rule))?.message} <small>rule {e.rule}{e.exists && ", excluded already"}</small></li>
             ))}
           </ul>
         </div>

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { useQuery } from "../../address";
-import { api, ok, tagged, type Schema } from "../../api/client";
-import { Action, Badge, Dialog, Empty, exact, Field, Filters, Find, Form, Icon, Table, Time, toast } from "../../kit";
+import { api, asSeen, ok, type Schema } from "../../api/client";
+import { Ask, Badge, Dialog, Empty, exact, Field, Filters, Find, Form, Icon, Loaded, Table, Time, toast, useLoad } from "../../kit";
 import { may } from "../../session";
 import { Person } from "../operators/person";
 
@@ -10,18 +10,13 @@ type List = Schema<"AddressList">;
 /** Lists of networks that are denied or allowed permanently. */
 export function Lists() {
   const [{ q }] = useQuery();
-  const [turn, setTurn] = useState(0);
   const [editing, setEditing] = useState<List | "new">();
-  const done = () => {
-    setEditing(undefined);
-    setTurn((n) => n + 1);
-  };
   return (
     <>
       <p>Address lists allow or deny networks permanently. To stop an attack, use a ban, which expires automatically.</p>
       {may("admin") && <div class="actions"><button type="button" class="main" onClick={() => setEditing("new")}><Icon name="plus" /> New address list</button></div>}
       <Filters><Find name="q" label="Name, network or reason" /></Filters>
-      <Table<List> name="address lists" deps={[q, turn]} id={(l) => l.name ?? ""}
+      <Table<List> name="address lists" deps={[q]} every={15_000} id={(l) => l.name ?? ""} more={[["Updated by", (l) => l.updated_by]]}
         load={(page, signal) => ok(api.GET("/api/v1/address-lists", { params: { query: { ...page, ...(q && { q }) } }, signal }))}
         empty={<Empty title="No address lists"><p>Create a list to always allow or deny a set of networks.</p></Empty>}
         columns={[
@@ -32,40 +27,59 @@ export function Lists() {
           { title: "Reason", cell: (l) => l.reason, text: (l) => l.reason },
           { title: "Updated", cell: (l) => l.updated_at && <><Time at={l.updated_at} as="ago" /> <small><Person name={l.updated_by ?? ""} /></small></>, text: (l) => l.updated_at, sort: "updated", minor: true },
         ]} />
-      {editing && <Edit list={editing === "new" ? undefined : editing} onDone={done} onClose={() => setEditing(undefined)} />}
+      {editing && <Edit key={editing === "new" ? "" : editing.name} list={editing === "new" ? undefined : editing} onEdit={setEditing} onClose={() => setEditing(undefined)} />}
     </>
   );
 }
 
-function Edit({ list, onDone, onClose }: { list: List | undefined; onDone: () => void; onClose: () => void }) {
+function Edit({ list, onEdit, onClose }: { list: List | undefined; onEdit: (list: List) => void; onClose: () => void }) {
   const save = async (v: Record<string, string>) => {
     const name = list?.name ?? v.name ?? "";
     const networks = (v.networks ?? "").split(/[\s,;]+/).filter(Boolean);
     await api.PUT("/api/v1/address-lists/{name}", {
-      params: { path: { name }, header: list ? { "If-Match": `"${list.revision ?? 0}"` } : { "If-None-Match": "*" } },
+      params: { path: { name } }, headers: asSeen(list?.revision),
       body: { action: v.action as List["action"], networks, reason: v.reason ?? "", ...(v.route && { route: v.route }) },
     });
     toast(`${name} saved`);
-    onDone();
+    onClose();
   };
   const remove = async () => {
     const name = list?.name ?? "";
-    const { etag } = await tagged(api.GET("/api/v1/address-lists/{name}", { params: { path: { name } } }));
-    await api.DELETE("/api/v1/address-lists/{name}", { params: { path: { name }, header: { "If-Match": etag } } });
+    await api.DELETE("/api/v1/address-lists/{name}", { params: { path: { name } }, headers: asSeen(list?.revision) });
     toast(`${name} deleted`);
-    onDone();
+    onClose();
   };
   return (
     <Dialog title={list?.name ?? "New address list"} onClose={onClose}>
-      <Form submit="Save" onSubmit={save} onCancel={onClose}>
-        {!list && <Field label="Name" name="name" required autoFocus />}
+      <Form submit="Save" onSubmit={save} existing={({ name = "" }) => <Existing name={name} onEdit={onEdit} />} onCancel={onClose}>
+        {!list && <Field label="Name" name="name" pointer="name" required autoFocus placeholder="scanners" />}
         <Field label="Action" name="action" options={[["deny", "Deny these networks"], ["allow", "Allow these networks"]]} value={list?.action ?? "deny"} />
         <Field label="Networks" name="networks" type="area" value={list?.networks.join("\n")} required help="IP addresses and networks, separated by commas or line breaks." />
         <Field label="Route" name="route" value={list?.route} help="A route name. Leave blank for all routes." />
         <Field label="Reason" name="reason" value={list?.reason} required />
       </Form>
-      {list && <div class="remove"><Action look="quiet" run={remove}>Delete list</Action></div>}
+      {list && (
+        <div class="remove">
+          <Ask label="Delete list" look="quiet" title={`Delete the list ${list.name ?? ""}?`} submit="Delete" run={remove}>
+            <p>It {saysOf(list)}. This cannot be undone.</p>
+          </Ask>
+        </div>
+      )}
     </Dialog>
+  );
+}
+
+function saysOf({ action, networks, route }: List): string {
+  const count = networks.length === 1 ? "1 network" : `${exact(networks.length)} networks`;
+  return `${action === "deny" ? "denies" : "allows"} ${count} on ${route ? `the route ${route}` : "all routes"}`;
+}
+
+function Existing({ name, onEdit }: { name: string; onEdit: (list: List) => void }) {
+  const found = useLoad((signal) => ok(api.GET("/api/v1/address-lists/{name}", { params: { path: { name } }, signal })), [name]);
+  return (
+    <Loaded of={found} lines={1}>
+      {(list) => <p>It {saysOf(list)}. Reason: “<bdi>{list.reason}</bdi>” <button type="button" onClick={() => onEdit(list)}>Edit this list</button></p>}
+    </Loaded>
   );
 }
 
