@@ -154,12 +154,13 @@ function Lift() {
   );
 }
 
+const recent = { last: "15m", reason: "false positive" };
+
 /** It lifts only the bans that it has shown. */
 function LiftDialog({ onClose }: { onClose: () => void }) {
-  const body = { last: "15m", reason: "false positive" };
-  const found = useLoad((signal) => ok(api.POST("/api/v1/bans:lift", { params: { query: { dry_run: true } }, body, signal })), []);
+  const found = useLoad((signal) => ok(api.POST("/api/v1/bans:lift", { params: { query: { dry_run: true } }, body: recent, signal })), []);
   const lift = async (seen: readonly Ban[]) => {
-    const { lifted } = await ok(api.POST("/api/v1/bans:lift", { body: { ...body, revisions: seen.map((b) => b.revision ?? 0) } }));
+    const { lifted } = await ok(api.POST("/api/v1/bans:lift", { body: { ...recent, revisions: seen.map((b) => b.revision ?? 0) } }));
     toast(`${banCount(lifted)} lifted`);
     onClose();
   };
