@@ -141,20 +141,23 @@ func (c banCommand) create(a view[banapi.Ban]) *cobra.Command {
 // printNotes says what new entries replace, and which have no effect. It writes to standard error, because scripts read
 // the table.
 func (c banCommand) printNotes(cmd *cobra.Command, entries []banapi.Ban) {
-	replaces := "replaces"
-	if isSet(cmd, "dry-run") {
-		replaces = "would replace"
-	}
 	for _, b := range entries {
 		if was := b.Before; was != nil && was.Source == "operator" {
 			cmd.PrintErrln(noControls(fmt.Sprintf("This %s the %s for %s by %s, until %s, with the reason %q.",
-				replaces, c.word, b.Target, was.By, was.Until.Format(time.RFC3339), was.Reason)))
+				replacesWord(cmd), c.word, b.Target, was.By, was.Until.Format(time.RFC3339), was.Reason)))
 		}
 		if b.ExemptBy != "" {
 			cmd.PrintErrln(noControls(fmt.Sprintf("warning: the ban of %s rejects nobody, because %s covers it.",
 				b.Target, exemptionWords(b.ExemptBy))))
 		}
 	}
+}
+
+func replacesWord(cmd *cobra.Command) string {
+	if isSet(cmd, "dry-run") {
+		return "would replace"
+	}
+	return "replaces"
 }
 
 func exemptionWords(by string) string {

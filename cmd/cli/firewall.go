@@ -165,9 +165,24 @@ requests of the last 24 hours would have passed.`
 			cmd.PrintErrln("warning:", warning)
 		}
 		id := cmp.Or(*name, exclusionName(args[0], *route, *tenant, *argument))
-		return a.put(cmd, resource("security-rules", id), body)
+		return putExclusion(cmd, a, id, body)
 	}
 	return cmd
+}
+
+// putExclusion writes a security rule, and says on standard error which one it replaces.
+func putExclusion(cmd *cobra.Command, a view[store.SecurityRule], name string, body members) error {
+	path := resource("security-rules", name)
+	var was store.SecurityRule
+	if err := a.get(cmd.Context(), path, &was); err != nil && statusOf(err) != http.StatusNotFound {
+		return err
+	}
+	err := a.show(cmd, http.MethodPut, path, body, unlessChanged(was.Revision)...)
+	if err == nil && was.Revision != 0 {
+		cmd.PrintErrln(noControls(fmt.Sprintf("This %s the security rule %s by %s, with the reason %q.",
+			replacesWord(cmd), name, was.UpdatedBy, was.Reason)))
+	}
+	return err
 }
 
 // excludeArgs requires either a rule or --request, each with only its own flags.
