@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -42,6 +43,24 @@ func (b *AlertBound) Matches(v float64) bool {
 		return v < b.Value
 	}
 	return v > b.Value
+}
+
+// CanFire reports whether the measured value can be beyond the rule's bound.
+func (r *AlertRule) CanFire() bool {
+	least, most := 0.0, math.Inf(1)
+	switch r.Kind {
+	case "outage", "error_rate", "disk", "memory", "open_files", "node_lost", "credential_banned", "domain_given_up":
+		most = 1
+	case "auth_failures", "limit_violations":
+		if r.Share {
+			most = 1
+		}
+	case "client_errors": // the difference of two shares
+		least, most = -1, 1
+	case "certificate": // it may have expired
+		least = math.Inf(-1)
+	}
+	return r.Fire.Matches(least) || r.Fire.Matches(most)
 }
 
 // AlertSeverities are the severities of alerts, lowest first.

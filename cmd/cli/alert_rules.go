@@ -17,7 +17,7 @@ func newAlertRule() *cobra.Command {
 	cmd := newCommand("rule", "Show the alert rules in force, and set them for every node")
 	cmd.Long = `A rule that is set here is kept in the database. It replaces the rule of the same name in
 alerts.rules of the configuration, and the default rule, until it is deleted. The condition off
-disables a rule.`
+disables a rule, and list still shows its text.`
 	cmd.Example = `  sluice alert rule list
   sluice alert rule set error_rate "by route > 2% for 2m until < 1% for 5m widespread" --reason "ticket 7"
   sluice alert rule set traffic_low off --reason "nobody comes at night"`
@@ -51,7 +51,8 @@ disables a rule.`
 // alertRule is a rule in force, or one that the database switches off. Only those of the database have a reason.
 type alertRule struct {
 	alertapi.Rule
-	Reason string `json:"reason,omitempty"`
+	Reason      string           `json:"reason,omitempty"`
+	WhenEnabled *store.AlertText `json:"when_enabled,omitempty"`
 	store.Update
 }
 
@@ -72,6 +73,7 @@ func readAlertRules(cmd *cobra.Command, t *Target) ([]alertRule, error) {
 			rules = append(rules, alertRule{Rule: off})
 		}
 		rules[i].Reason = s.Reason
+		rules[i].WhenEnabled = s.WhenEnabled
 		rules[i].Update = s.Update
 	}
 	slices.SortFunc(rules, func(a, b alertRule) int { return cmp.Compare(a.Name, b.Name) })
@@ -79,7 +81,14 @@ func readAlertRules(cmd *cobra.Command, t *Target) ([]alertRule, error) {
 }
 
 var printAlertRulesWithReasons = tableOf("RULE\tSEVERITY\tSOURCE\tCONDITION\tREASON", func(r alertRule) []any {
-	return []any{r.Name, orDash(r.Severity), r.Source, r.Condition, orDash(r.Reason)}
+	condition := r.Condition
+	switch {
+	case r.WhenEnabled != nil:
+		condition += " (before: " + r.WhenEnabled.Condition + ")"
+	case r.CannotFire != "":
+		condition += " (It cannot fire. " + r.CannotFire + ")"
+	}
+	return []any{r.Name, orDash(r.Severity), r.Source, condition, orDash(r.Reason)}
 })
 
 func alertRuleSet(a view[store.AlertRule]) *cobra.Command {
@@ -88,10 +97,26 @@ func alertRuleSet(a view[store.AlertRule]) *cobra.Command {
 	cmd.Flags().Bool("dry-run", false, "say what would be written, and write nothing")
 	addReason(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		body := given(cmd, "reason").with("condition", strings.Join(args[1:], " "))
-		return a.put(cmd, resource("alert-rules", args[0]), body)
+		name, condition := args[0], strings.Join(args[1:], " ")
+		before, err := listAll[alertapi.Rule](cmd.Context(), a.Target, "/api/v1/alerts/rules")
+		if err != nil {
+			return err
+		}
+		if err := a.put(cmd, resource("alert-rules", name), given(cmd, "reason").with("condition", condition)); err != nil {
+			return err
+		}
+		i := slices.IndexFunc(before, func(r alertapi.Rule) bool { return r.Name == name })
+		if i >= 0 && before[i].Condition != condition && a.out.format == "table" {
+			fmt.Fprintf(cmd.ErrOrStderr(), "note: This replaces %s: %s\n",
+				ruleSources[before[i].Source], noControls(before[i].Condition))
+		}
+		return nil
 	}
 	return cmd
+}
+
+var ruleSources = map[string]string{
+	"default": "the default rule", "file": "the rule of the configuration", "database": "the stored rule",
 }
 
 var printStoredAlertRules = tableOf("NAME\tCONDITION\tREASON\tCHANGED\tBY", func(r store.AlertRule) []any {

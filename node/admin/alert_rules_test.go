@@ -9,6 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/conf"
+	"sluice/internal/must"
+	"sluice/node/admin/api"
 	"sluice/tenant/store"
 )
 
@@ -80,4 +83,82 @@ func TestAlertRulesAreChanged(t *testing.T) {
 	expect(t, ask(t, s, "DELETE", path, asOperator), 403)
 	expect(t, ask(t, s, "DELETE", path+"?reason=over", asAdmin), 204)
 	expect(t, ask(t, s, "DELETE", path, asAdmin), 404)
+}
+
+func TestANewAlertRuleReplacesNone(t *testing.T) {
+	s, _ := newServer(t, new(bool))
+	s.doc.Alerts.Rules = map[string]string{"of_file": "p95 > 1s"}
+	const body = `{"condition":"p99 > 2s","reason":"r"}`
+	expect(t, send(t, s, "PUT", "/api/v1/alert-rules/stored?new=true", asAdmin, body), 201)
+	for _, name := range []string{"stored", "of_file", "p99"} {
+		w := with(t, s, "PUT", "/api/v1/alert-rules/"+name+"?new=true", asAdmin, body, "If-None-Match: *")
+		if got := expect(t, w, 412); !strings.Contains(got, "exists already") {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+	// This is what sluice alert rule set sends.
+	expect(t, with(t, s, "PUT", "/api/v1/alert-rules/p99", asAdmin, body, "If-None-Match: *", "Prefer: handling=strict"), 201)
+}
+
+func TestADisabledAlertRuleKeepsItsText(t *testing.T) {
+	s, _ := newServer(t, new(bool))
+	const path = "/api/v1/alert-rules/p99"
+	expect(t, send(t, s, "PUT", path, asAdmin, `{"condition":"by route > 2s","reason":"ours"}`), 201)
+	for _, c := range []struct {
+		condition string
+		keeps     bool
+	}{{"off", true}, {"off", true}, {"> 3s", false}} {
+		body := `{"condition":"` + c.condition + `","reason":"r","when_enabled":{"condition":"x","reason":"y"}}`
+		expect(t, with(t, s, "PUT", path, asAdmin, body, "If-Match: *"), 200)
+		stored := must.Get(store.Parse[store.AlertRule](must.Get(s.deps.Store.Get(t.Context(), store.KindAlertRule, "p99"))))
+		keeps := stored.WhenEnabled != nil && *stored.WhenEnabled == store.AlertText{Condition: "by route > 2s", Reason: "ours"}
+		if stored.Condition != c.condition || keeps != c.keeps || (!keeps && stored.WhenEnabled != nil) {
+			t.Errorf("after %s, the database has %+v with %+v", c.condition, stored, stored.WhenEnabled)
+		}
+	}
+}
+
+func TestAnAlertRuleThatCannotFireIsSaidTo(t *testing.T) {
+	s, _ := newServer(t, new(bool))
+	doc, problems := conf.LoadText("sluice.yaml", []byte(`
+listeners: [{address: ":8080"}]
+services: {app: {upstreams: ["http://127.0.0.1:8000"]}}
+routes: [{name: export, path: /export, service: app, auth: none}]
+`), func(string) (string, bool) { return "", false })
+	must.Do(problems.Err())
+	s.doc = doc
+	for condition, why := range map[string]string{
+		"error_rate > 500%":                  "never beyond",
+		"error_rate > 100%":                  "never beyond",
+		"auth_failures > 101%":               "never beyond",
+		"p99 < 0ms":                          "never beyond",
+		"node_lost > 1":                      "never beyond",
+		"error_rate of route exprot > 5%":    "did you mean",
+		"error_rate of route /export > 5%":   "of route 'export'",
+		"error_rate of tenant Initrode > 5%": "Write its id, org_Gx3n",
+		"error_rate of tenant nobody > 5%":   "No known tenant",
+		"error_rate >= 100%":                 "",
+		"error_rise > 500%":                  "",
+		"auth_failures > 500/s":              "",
+		"certificate < 0d":                   "",
+		"error_rate of route export > 5%":    "",
+		"error_rate of tenant acme > 5%":     "",
+		"error_rate of tenant gamna > 5%":    "", // another node knows it
+	} {
+		says := func(text string) bool {
+			return strings.Contains(text, "cannot") == (why != "") && strings.Contains(text, why)
+		}
+		const path = "/api/v1/alert-rules/mine?dry_run=true"
+		body := `{"condition":"` + condition + `","reason":"r"}`
+		if w := send(t, s, "PUT", path, asAdmin, body); w.Code != 200 || !says(w.Header().Get(api.WarningHeader)) {
+			t.Errorf("%s: a script gets %d and %v, want 200 and %q", condition, w.Code, w.Header(), why)
+		}
+		if w := send(t, s, "PUT", path+"&must_fire=true", asAdmin, body); (w.Code == 422) != (why != "") || !says(w.Body.String()) {
+			t.Errorf("%s: a form gets %d %s, want %q", condition, w.Code, w.Body, why)
+		}
+		s.doc.Alerts.Rules = map[string]string{"mine": condition}
+		if list := ask(t, s, "GET", "/api/v1/alerts/rules?configured=true", asViewer).Body.String(); !says(list) {
+			t.Errorf("%s: want %q in the list %s", condition, why, list)
+		}
+	}
 }

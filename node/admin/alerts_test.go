@@ -103,3 +103,15 @@ func TestAlertsAreListedAndSilenced(t *testing.T) {
 		t.Errorf("end again: %d", w.Code)
 	}
 }
+
+func TestASilenceTakesAllLabelsOfAnAlert(t *testing.T) {
+	s, _ := newServer(t, new(bool))
+	for _, labels := range []string{
+		`{"service":"shop","operation":"GET /items/{id}"}`, `{"tenant":"acme","limit":"tokens","budget":"100 USD"}`,
+		`{"domain":"a.example"}`, `{"what":"redis"}`, `{"bypass":"all"}`, `{"version":"0.11.0"}`,
+		`{"node":"gw-1","log":"access"}`, `{"name":"a.example","intermediate":"R3"}`, `{"export":"stripe","reason":"down"}`,
+		`{"banned":"no","target":"subject=` + strings.Repeat("x", 180) + `"}`,
+	} {
+		expect(t, send(t, s, "POST", "/api/v1/silences", asOperator, `{"for":"1h","reason":"r","labels":`+labels+`}`), 201)
+	}
+}

@@ -110,7 +110,7 @@ func newFixture(t testing.TB, db *store.Store) *fixture {
 		Limits: cluster.Usage, Credits: cluster.Credits, Period: cluster.Period, Uses: tenancy.Uses,
 		Facts: tenancy.Facts, TierOf: names.TierOf, UnknownText: names.UnknownText, LogNodes: nodes, Store: db,
 	}
-	s.alerts = &alertapi.Group{Alerts: alerts, InForce: inForce, Store: db}
+	s.alerts = &alertapi.Group{Alerts: alerts, InForce: inForce, WhyNoTenant: names.WhyNoTenant}
 	s.bans = &banapi.Group{
 		Bans: book.Registry, Cluster: book, FileBans: gateway.FileBans, Save: entries.Save,
 		KeysReachedBy: keys.ReachedBy, InForce: inForce, LogNodes: nodes,

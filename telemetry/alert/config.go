@@ -43,11 +43,17 @@ func Compile(doc *conf.Document, database map[string]string) (c *Config, invalid
 			c.upstreams[u.URL] = true
 		}
 	}
+	c.Rules, invalid = CompileRules(a.Rules, database)
+	return c, invalid
+}
+
+// CompileRules returns the rules that [Compile] puts in force, sorted by name.
+func CompileRules(file, database map[string]string) (rules []Rule, invalid map[string]error) {
 	texts, sources := map[string]string{}, map[string]string{}
 	for _, s := range []struct {
 		source string
 		rules  map[string]string
-	}{{"default", conf.DefaultAlertRules}, {"file", a.Rules}, {"database", database}} {
+	}{{"default", conf.DefaultAlertRules}, {"file", file}, {"database", database}} {
 		for name, text := range s.rules {
 			texts[name], sources[name] = text, s.source
 		}
@@ -62,9 +68,9 @@ func Compile(doc *conf.Document, database map[string]string) (c *Config, invalid
 			invalid[name] = err
 			continue
 		}
-		c.Rules = append(c.Rules, Rule{r, sources[name]})
+		rules = append(rules, Rule{r, sources[name]})
 	}
-	return c, invalid
+	return rules, invalid
 }
 
 // configured returns a copy of the alert with what its texts and searches need of the configuration.

@@ -3,7 +3,6 @@ package alertapi
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -21,7 +20,8 @@ type Group struct {
 	Alerts      Alerts
 	TestNotices func(context.Context, *conf.Notices) error // sends a sample to the receiver
 	InForce     func() *conf.Document
-	Store       *store.Store
+	// WhyNoTenant says why a text is the id of no known tenant, or returns "".
+	WhyNoTenant func(c *api.Call, id string) string
 }
 
 // AddRoutes implements [api.Group].
@@ -34,7 +34,7 @@ func (g *Group) AddRoutes(r api.Router) {
 	r.Viewer("GET /api/v1/silences", g.listSilences)
 	r.Operator("POST /api/v1/silences", api.WithBody(g.startSilence))
 	r.Operator("DELETE /api/v1/silences/{id}", g.endSilence)
-	api.NamedRoutes(r, "alert-rules", store.KindAlertRule, maxAlertRules, g.checkAlertRule)
+	api.PreparedRoutes(r, "alert-rules", store.KindAlertRule, maxAlertRules, g.prepareRule)
 }
 
 // Alerts gives access to the alerts of the whole cluster. Alerts and silences are replicated between the nodes, not
@@ -47,15 +47,6 @@ type Alerts interface {
 	EndSilence(id string) (bool, error)
 	Test(context.Context) []alert.Delivery // sends a test message to every receiver
 	Receivers() []alert.ReceiverStatus
-}
-
-// Rule is an alert rule that is in effect.
-type Rule struct {
-	Name      string `json:"name"`
-	Kind      string `json:"kind"`
-	Condition string `json:"condition"`
-	Severity  string `json:"severity"`
-	Source    string `json:"source"` // default, file or database
 }
 
 // titledAlert is an alert in the list.
@@ -88,15 +79,6 @@ func (g *Group) listAlerts(c *api.Call) error {
 		}
 		return []string{a.Rule, a.ID}
 	}))
-}
-
-func (g *Group) listAlertRules(c *api.Call) error {
-	items := []Rule{}
-	for _, r := range g.Alerts.Rules() {
-		items = append(items,
-			Rule{Name: r.Name, Kind: r.Kind, Condition: r.Text, Severity: r.Severity, Source: r.Source})
-	}
-	return api.RespondWithPage(c, items, "name", func(r Rule) []string { return []string{r.Name} })
 }
 
 func (g *Group) listReceivers(c *api.Call) error {
@@ -173,28 +155,4 @@ func (g *Group) endSilence(c *api.Call) error {
 // silence returns the silence with that id, or nil.
 func (g *Group) silence(id string) any {
 	return api.First(g.Alerts.Silences(), func(x alert.Silence) bool { return x.ID == id })
-}
-
-// maxAlertRules limits the rules in the database, because each is evaluated for all routes or tenants every few
-// seconds.
-const maxAlertRules = 200
-
-func (g *Group) checkAlertRule(c *api.Call, name string, r *store.AlertRule) []api.Fault {
-	fault := func(detail string) []api.Fault { return []api.Fault{{Pointer: "#/condition", Detail: detail}} }
-	if r.Condition != conf.AlertOff {
-		if _, err := conf.ParseAlertRule(name, r.Condition); err != nil {
-			return fault(api.AsSentence(err))
-		}
-		return nil
-	}
-	// Without this check, a misspelt name would leave the intended rule enabled.
-	_, known := conf.DefaultAlertRules[name]
-	if known || slices.ContainsFunc(g.Alerts.Rules(), func(r alert.Rule) bool { return r.Name == name }) {
-		return nil
-	}
-	if _, err := g.Store.Get(c.R.Context(), store.KindAlertRule, name); err == nil {
-		return nil // a stored rule has this name; it already disables the intended one
-	}
-	return fault(fmt.Sprintf("There is no rule %q to disable; there are %s and those of the configuration.",
-		name, strings.Join(slices.Sorted(maps.Keys(conf.DefaultAlertRules)), ", ")))
 }

@@ -11,17 +11,27 @@ import (
 // named serves objects of one kind that are read and written as a whole, by name.
 type named[T any, P store.Policy[T]] struct {
 	Stored[T]
-	most  int                                      // the largest number of objects
-	check func(c *Call, name string, v *T) []Fault // validation that the schema cannot express
+	most    int                                    // the largest number of objects
+	prepare func(c *Call, name string, v *T) error // checks and completes an object before it is written
 }
 
 // NamedRoutes adds the routes that list, read, replace and delete the objects of a kind by name. Only admins can write.
+// check is the validation that the schema cannot express.
 func NamedRoutes[T any, P store.Policy[T]](
 	r Router, collection, kind string, most int, check func(*Call, string, *T) []Fault,
 ) {
+	PreparedRoutes[T, P](r, collection, kind, most, func(c *Call, name string, v *T) error {
+		return Faults(check(c, name, v)).Err()
+	})
+}
+
+// PreparedRoutes is [NamedRoutes] for a kind whose check can also complete the object, and fail with any error.
+func PreparedRoutes[T any, P store.Policy[T]](
+	r Router, collection, kind string, most int, prepare func(*Call, string, *T) error,
+) {
 	read := func(_ *Call, o store.Object) (T, error) { return store.Parse[T, P](o) }
 	remove := func(c *Call, name string, match int64) error { return c.Remove(kind, name, match) }
-	n, path := named[T, P]{Stored[T]{kind, read}, most, check}, "/api/v1/"+collection
+	n, path := named[T, P]{Stored[T]{kind, read}, most, prepare}, "/api/v1/"+collection
 	r.Viewer("GET "+path, n.list)
 	r.Viewer("GET "+path+"/{name}", n.Get("name"))
 	r.Admin("PUT "+path+"/{name}", n.put)
@@ -48,8 +58,8 @@ func (n named[T, P]) put(c *Call) error {
 	if err := c.Decode(&given); err != nil {
 		return err
 	}
-	if faults := n.check(c, name, &given); len(faults) > 0 {
-		return Invalid(faults...)
+	if err := n.prepare(c, name, &given); err != nil {
+		return err
 	}
 	match, status, err := c.PutRevision(n.Kind, name)
 	if err != nil {

@@ -3,7 +3,9 @@ package tenantref
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/url"
+	"slices"
 	"time"
 
 	"sluice/node/admin/api"
@@ -60,6 +62,21 @@ func (r *Resolver) UnknownText(c *api.Call, id string) string {
 		return ""
 	}
 	return noSuchTenant(id, r.nearest(id))
+}
+
+// WhyNoTenant says why a text is the id of no known tenant, or returns "". Several goroutines may pass the same call.
+func (r *Resolver) WhyNoTenant(c *api.Call, id string) string {
+	if r.Directory.KnownHere(id) {
+		return ""
+	}
+	known := r.Directory.Known(Search{Text: id})
+	if slices.ContainsFunc(known, func(t KnownTenant) bool { return t.ID == id }) || r.knownElsewhere(c, id) {
+		return ""
+	}
+	if named := tenantsNamed(known, id); len(named) > 0 {
+		return fmt.Sprintf("%q is a tenant's name. Write its id, %s.", id, someOf(named))
+	}
+	return fmt.Sprintf("No known tenant has the id %q.", id)
 }
 
 // tierWait limits the search for a tenant's tier in the logs, and tierSince the age of what it finds.

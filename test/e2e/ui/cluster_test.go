@@ -83,7 +83,7 @@ func TestUILiveFiguresSurviveAnUpgrade(t *testing.T) {
 // TestUIAlertsAndAudit silences a rule, tests a receiver, adds a rule, and finds the changes in the audit log.
 func TestUIAlertsAndAudit(t *testing.T) {
 	t.Parallel()
-	p, _ := openCluster(t, "/ui/alerts")
+	p, g := openCluster(t, "/ui/alerts")
 	p.Sees("No alerts are firing")
 	p.Accessible()
 
@@ -115,14 +115,29 @@ func TestUIAlertsAndAudit(t *testing.T) {
 	p.Fill("Reason", "orders matter")
 	p.Click("Save")
 	p.Sees("“Fires when” has no number after")
+	p.Fill("Fires when", "error_rate by route > 500%")
+	p.Click("Save")
+	p.Sees("This rule cannot fire.")
 	p.Fill("Fires when", "error_rate by route > 3% for 1m")
 	p.Click("Save")
 	p.Sees("error_rate_app saved", "UI or API", "The share of 5xx responses of a route is above 3% for 1 minute.")
 	p.Click("New rule")
-	p.Fill("Name", "busy")
-	p.Fill("Fires when", "limit_violations of tenant 'a <b>for min' >=10/s until <5/s for 1h30m min 50 over 5m")
-	p.Fill("Reason", "every part of the syntax")
+	p.Fill("Name", "disk")
+	p.Fill("Fires when", "> 95%")
+	p.Fill("Reason", "large disks")
 	p.Click("Save")
+	p.Sees("exists already", "> 90% for 10m until < 85% for 10m severity page (built in)")
+	browser.Picture(t, p, "alerts-rule-exists")
+	p.Click("Edit that rule")
+	p.Sees("Edit disk")
+	p.Click("Cancel")
+	cli.Says(t, 0, []string{"This rule cannot fire"}, "alert", "rule", "set", "busy", "-c", g.Config,
+		"limit_violations of tenant 'a <b>for min' >=10/s until <5/s for 1h30m min 50 over 5m", "--reason", "all of the syntax")
+	cli.Says(t, 0, []string{"This replaces the default rule: > 1h"}, "alert", "rule", "set", "bypass", "off", "-c", g.Config,
+		"--reason", "not needed")
+	p.Sees("cannot fire", "No known tenant has the id", "Disabled rules")
+	p.Accessible()
+	browser.Picture(t, p, "alerts-rules-disabled")
 	p.Sees("The rate of 429 responses of the tenant a <b>for min is at least 10 a second.",
 		"The alert ends when the value is below 5 a second for 1 hour 30 minutes. It is measured over 5 minutes. "+
 			"It needs at least 50 requests.")

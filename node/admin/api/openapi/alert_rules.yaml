@@ -32,13 +32,15 @@ paths:
         "200": &rule200 {description: The rule., content: {application/json: {schema: {$ref: "#/components/schemas/AlertRule"}}}}
     put:
       summary: Set an alert rule
-      description: It replaces the rule of the same name in the configuration, and the default rule of that name. The condition off disables that rule.
+      description: It replaces the rule of the same name in the configuration, and the default rule of that name. The condition off disables that rule, and keeps its text in when_enabled. A rule that cannot fire gets a warning.
       x-role: admin
       tags: [alerts]
       parameters:
         - *name
         - {$ref: "#/components/parameters/ifMatch"}
         - {$ref: "#/components/parameters/ifNoneMatch"}
+        - {name: new, in: query, description: "true: 412 when a rule has this name, also a default rule or one of the configuration.", schema: {type: boolean}}
+        - {name: must_fire, in: query, description: "true: 422 in place of the warning for a rule that cannot fire.", schema: {type: boolean}}
         - {name: dry_run, in: query, description: "true: only check the change and return what would be written.", schema: {type: boolean}}
       requestBody:
         required: true
@@ -68,5 +70,11 @@ components:
         revision: {type: integer, description: Only in responses.}
         condition: {type: string, minLength: 1, maxLength: 256, description: "As in the configuration, such as \"by route > 2% for 2m until < 1% for 5m severity page\"; off disables the alert."}
         reason: {type: string, pattern: '\S', maxLength: 1000, description: why this is needed.}
+        when_enabled:
+          type: object
+          description: Only in responses. The stored rule that the condition off has replaced.
+          required: [condition, reason]
+          additionalProperties: false
+          properties: {condition: {type: string}, reason: {type: string}}
         updated_at: {type: string, format: date-time}
         updated_by: {type: string}

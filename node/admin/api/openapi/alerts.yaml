@@ -28,9 +28,10 @@ paths:
       summary: The active rules
       x-role: viewer
       tags: [alerts]
-      parameters: &page
+      parameters:
         - {$ref: "#/components/parameters/limit"}
         - {$ref: "#/components/parameters/after"}
+        - {name: configured, in: query, description: "true: the rules that would be active without those of the database.", schema: {type: boolean}}
       responses:
         "200":
           description: The rules.
@@ -40,18 +41,7 @@ paths:
                 type: object
                 required: [items]
                 properties:
-                  items:
-                    type: array
-                    items:
-                      type: object
-                      required: [name, kind, condition, severity, source]
-                      additionalProperties: false
-                      properties:
-                        name: {type: string}
-                        kind: {type: string, description: What the rule measures.}
-                        condition: {type: string}
-                        severity: {enum: [info, ticket, page]}
-                        source: {enum: [default, file, database], description: Where the rule is set.}
+                  items: {type: array, items: {$ref: "#/components/schemas/ActiveAlertRule"}}
                   next: {$ref: "#/components/schemas/Next"}
   /api/v1/alerts/receivers:
     get:
@@ -103,7 +93,9 @@ paths:
       summary: The current silences
       x-role: viewer
       tags: [alerts]
-      parameters: *page
+      parameters:
+        - {$ref: "#/components/parameters/limit"}
+        - {$ref: "#/components/parameters/after"}
       responses:
         "200":
           description: The silences.
@@ -134,9 +126,9 @@ paths:
                 rule: {type: string, maxLength: 64, description: Name of a rule.}
                 labels:
                   type: object
-                  maxProperties: 2
-                  propertyNames: {enum: [route, tenant, service, upstream, node, path, name, engine]}
-                  additionalProperties: {type: string, maxLength: 100}
+                  maxProperties: 3
+                  propertyNames: {enum: [route, tenant, service, upstream, node, path, name, engine, operation, domain, intermediate, what, target, banned, bypass, log, limit, budget, version, export, reason]}
+                  additionalProperties: {type: string, maxLength: 200}
                   description: "Labels that the alert must have, such as {tenant: acme}."
                 for: {type: string, description: "Duration, such as 1h or 7d; 30d at most. Give either for or until."}
                 until: {type: string, format: date-time}
@@ -196,6 +188,17 @@ components:
         command: {type: string, description: "A sluice command that helps to find the cause. For the kind credential_suspected, it bans the caller. For limits_lost, it opens the quotas."}
         runbook: {type: string, description: The section of the manual about this alert.}
         url: {type: string, description: "The page with more details, if admin.url is set."}
+    ActiveAlertRule:
+      type: object
+      required: [name, kind, condition, severity, source]
+      additionalProperties: false
+      properties:
+        name: {type: string}
+        kind: {type: string, description: What the rule measures.}
+        condition: {type: string}
+        severity: {enum: [info, ticket, page]}
+        source: {enum: [default, file, database], description: Where the rule is set.}
+        cannot_fire: {type: string, description: "Why the rule cannot fire now: its route or tenant is unknown, or its threshold is out of reach."}
     AlertReceiver:
       type: object
       required: [name, deliveries]

@@ -1,9 +1,9 @@
 import { useState } from "preact/hooks";
 import { useHref } from "../../address";
-import { api, ok, type Schema } from "../../api/client";
+import type { Schema } from "../../api/client";
 import { Badge, Command, Empty, Icon, Loaded, Time, useLoad, type State } from "../../kit";
 import { may } from "../../session";
-import { isOfConnections, isOutage, noRoute, rangeOf, requestsOf } from "./requests";
+import { fetchAlerts, isOfConnections, isOutage, noRoute, rangeOf, requestsOf } from "./requests";
 import { sentencesOf } from "./sentences";
 import { SilenceForm } from "./silence_form";
 import { AlertDetail, AlertTitle } from "./title";
@@ -17,14 +17,14 @@ const states: Record<Alert["state"], string> = { firing: "has been firing since"
 
 /** Alerts that fire, the most severe first, then recovering and pending ones, and those resolved since yesterday. */
 export function Now() {
-  const load = useLoad((signal) => ok(api.GET("/api/v1/alerts", { params: { query: { limit: 1000, sort: "-since" } }, signal })), [], { every: 5000 });
+  const load = useLoad(fetchAlerts, [], { every: 5000 });
   const [quiet, setQuiet] = useState<Alert>();
   const list = (alerts: readonly Alert[]) => (
     <ul class="alerts-list">{alerts.map((a) => <One key={a.id} alert={a} onSilence={() => setQuiet(a)} />)}</ul>
   );
   return (
     <Loaded of={load} lines={6}>
-      {({ items }) => {
+      {(items) => {
         const active = items.filter((a) => a.state === "firing");
         active.sort((a, b) => Number(isOutage(b)) - Number(isOutage(a)) || Number(a.silenced) - Number(b.silenced) || weight[a.severity] - weight[b.severity]);
         const causes = active.filter((a) => !a.cause);
@@ -39,7 +39,7 @@ export function Now() {
             {recovering.length > 0 && <><h2>Recovering</h2>{list(recovering)}</>}
             {soon.length > 0 && <><h2>Pending</h2>{list(soon)}</>}
             {over.length > 0 && <><h2>Resolved in the last 24 hours</h2>{list(over)}</>}
-            {quiet && <SilenceForm about={quiet} onClose={() => setQuiet(undefined)} onDone={load.reload} />}
+            {quiet && <SilenceForm about={quiet} onClose={() => setQuiet(undefined)} />}
           </>
         );
       }}

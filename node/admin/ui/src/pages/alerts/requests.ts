@@ -1,9 +1,21 @@
 import type { Query } from "../../address";
-import type { Schema } from "../../api/client";
+import { api, ok, type Schema } from "../../api/client";
 import { waitOf } from "./sentences";
 
 /** The name under which the nodes count requests that matched no route. The logs cannot be filtered by it. */
 export const noRoute = "none";
+
+/** All alerts, the newest first. One that has fired for long may be on the last page. */
+export async function fetchAlerts(signal: AbortSignal): Promise<Schema<"Alert">[]> {
+  const all: Schema<"Alert">[] = [];
+  let after: string | undefined;
+  do {
+    const page = await ok(api.GET("/api/v1/alerts", { params: { query: { sort: "-since", limit: 1000, after } }, signal }));
+    all.push(...page.items);
+    after = page.next;
+  } while (after);
+  return all;
+}
 
 /** Whether the alert says that most customers get no answer now. It comes before all others. */
 export function isOutage({ kind, state }: Schema<"Alert">): boolean {

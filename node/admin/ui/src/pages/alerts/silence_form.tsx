@@ -6,30 +6,27 @@ interface Props {
   about?: Schema<"Alert">;
   rules?: readonly string[];
   onClose: () => void;
-  onDone: () => void;
 }
 
-// Labels that a silence can have, two at most.
-const known = ["route", "tenant", "service", "upstream", "node", "path", "name", "engine"];
+/** The labels of a silence or an alert, in words. */
+export function labelWords(labels: Record<string, string> = {}): string {
+  return Object.entries(labels).map(([name, value]) => `${name} ${value}`).join(", ");
+}
 
 /** Creates a silence: asks for its duration and reason. */
-export function SilenceForm({ about, rules = [], onClose, onDone }: Props) {
-  const labels = Object.fromEntries(Object.entries(about?.labels ?? {}).filter(([name]) => known.includes(name)).slice(0, 2));
-  const what = Object.entries(labels).map(([name, value]) => `${name} ${value}`).join(", ");
+export function SilenceForm({ about, rules = [], onClose }: Props) {
+  const labels = about?.labels ?? {}; // all of them, or it would silence other alerts too
+  const what = labelWords(labels);
   const send = async ({ rule = "", for: lasts = "1h", reason = "" }: Record<string, string>) => {
     const made = await ok(api.POST("/api/v1/silences", { body: { rule: about?.rule ?? rule, labels, for: lasts, reason } }));
     onClose();
-    onDone();
-    toast("Silence created", async () => {
-      await api.DELETE("/api/v1/silences/{id}", { params: { path: { id: made.id } } });
-      onDone();
-    });
+    toast("Silence created", () => api.DELETE("/api/v1/silences/{id}", { params: { path: { id: made.id } } }));
   };
   return (
     <Dialog title={about ? `Silence ${about.rule}` : "New silence"} onClose={onClose}>
       {about && <p>This pauses notifications for <code>{about.rule}</code>{what && <> ({what})</>}. The alert stays on this page.</p>}
       <Form submit="Silence" onSubmit={send} onCancel={onClose}>
-        {!about && <Field name="rule" label="Rule" options={rules.map((r) => [r, r] as const)} />}
+        {!about && <Field name="rule" label="Rule" required options={rules.map((r) => [r, r] as const)} help="All alerts of this rule are silenced." />}
         <Field name="for" label="Duration" value="1h" options={[["15m", "15 minutes"], ["1h", "1 hour"], ["4h", "4 hours"], ["1d", "1 day"], ["7d", "7 days"]]} />
         <Field name="reason" label="Reason" required autoFocus help="Shown to other operators and in the audit log." />
       </Form>
