@@ -144,6 +144,27 @@ func TestUIPutsAnOutageFirstAndMergesSlowEndpoints(t *testing.T) {
 	if len(lines) != 2 || !strings.Contains(lines[0], "5 endpoints are slower. GET /orders/4 of service orders takes 7 s") {
 		t.Errorf("the lines are %q, want one for the service orders with its slowest endpoint, and one for items", lines)
 	}
+	visit(p, "/ui/alerts")
+	browser.Eval[any](p, `document.querySelector(".alerts-one button").click()`)
+	p.Sees("operation GET /orders/0")
+	p.Fill("Reason", "Known")
+	p.Press("\r")
+	p.Sees("Silence created")
+	visit(p, "/ui/alerts?tab=silences")
+	p.Sees("latency_rise operation GET /orders/0, service orders")
+
+	for member, value := range (object{"silenced": true, "cause": "a_pending_rule"}) {
+		for _, a := range alerts {
+			a[member] = value
+		}
+		if lines := show(); len(lines) == 0 || strings.Contains(lines[0], "silenced") != (member == "silenced") {
+			t.Errorf("the lines are %q while all alerts have %s", lines, member)
+		}
+		p.Gone("No alerts are firing")
+		for _, a := range alerts {
+			delete(a, member)
+		}
+	}
 	slow("route shop", 3, object{"route": "shop"})
 	show()
 	p.Sees("6 endpoints, routes or tenants are slower")

@@ -2,7 +2,7 @@ import type { ComponentChildren } from "preact";
 import { Icon } from "../../kit";
 
 /** How bad a line is, the worst first. */
-export const levels = ["outage", "node", "page", "ticket", "pending", "info", "recovering"] as const;
+export const levels = ["outage", "node", "page", "ticket", "pending", "silenced", "info", "recovering"] as const;
 
 /** Something that is wrong, at the top of the overview. */
 export interface Line {
@@ -16,7 +16,7 @@ export interface Line {
 
 /** Whether a line asks for no action. */
 export function isCalm({ level }: Pick<Line, "level">): boolean {
-  return level === "info" || level === "recovering";
+  return level === "silenced" || level === "info" || level === "recovering";
 }
 
 export function Lines({ lines }: { lines: readonly Line[] }) {

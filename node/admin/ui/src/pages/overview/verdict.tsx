@@ -1,7 +1,7 @@
 import { useHref, type Href } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { capital, duration, exact, Failure, Icon, percent, Time, useLoad, type Load } from "../../kit";
-import { isOutage } from "../alerts/requests";
+import { fetchAlerts, isOutage } from "../alerts/requests";
 import { alertLines, lineOf } from "./alert-lines";
 import { clientLeft, gaveUpState } from "./errors";
 import { isCalm, levels, Lines, type Line } from "./lines";
@@ -44,15 +44,22 @@ export function Verdict({ now }: { now: Load<Schema<"Live">> }) {
       detail: since ? <>{sentenceOf(reason)} Since <Time at={since} as="minute" />.</> : sentenceOf(reason),
     });
   }
-  const others = alerts.data.filter((a) => {
-    // A rise is beyond chance from its first moment, so it is shown before it fires.
-    const active = a.state === "firing" || a.state === "recovering" || (a.state === "pending" && a.began);
+  // A rise is beyond chance from its first moment, so it is shown before it fires.
+  const active = alerts.data.filter((a) => a.state === "firing" || a.state === "recovering" || (a.state === "pending" && a.began && !a.silenced));
+  const causes = new Set(active.filter((a) => !a.cause && !a.silenced).map((a) => a.rule));
+  const others = active.filter((a) => {
     const lostAbove = a.kind === "node_lost" && down.some((n) => n.name === a.labels?.node);
     const degradedAbove = a.kind === "degraded" && problems.has(a.labels?.what ?? "");
-    const repeats = a.cause ?? (lostAbove || degradedAbove || isOutage(a));
-    return active && !a.silenced && !repeats;
+    return !lostAbove && !degradedAbove && !isOutage(a) && !causes.has(a.cause ?? "");
   });
-  lines.push(...alertLines(others, routes.data?.items ?? [], href));
+  lines.push(...alertLines(others.filter((a) => !a.silenced), routes.data?.items ?? [], href));
+  lines.push(...others.filter((a) => a.silenced).map((a): Line => ({ ...lineOf(a, href), level: "silenced" })));
+  const missing = now.data.missing.filter((name) => !down.some((n) => n.name === name));
+  if (missing.length > 0) {
+    lines.push({ key: "missing", level: "ticket", title: "Data is incomplete", detail: `${missing.join(", ")} did not respond.`, href: href("/cluster") });
+  }
+  const failure = now.error ?? alerts.error ?? nodes.error;
+  if (failure) lines.push({ key: "old", level: "ticket", title: "The present state is unknown", detail: failure.message, href: href("/cluster") });
   lines.push(...trafficLines(now.data, lines, href));
   if (silent || (quiet && silence.data?.ofTenants)) lines.push(silenceLine(silence.data, lines.length === 0, href));
   if (lines.length === 0) {
@@ -68,19 +75,10 @@ export function Verdict({ now }: { now: Load<Schema<"Live">> }) {
   return <Lines lines={lines} />;
 }
 
-/** The newest alerts, and an outage even if there are too many newer ones for a page. */
-async function fetchAlerts(signal: AbortSignal): Promise<Schema<"Alert">[]> {
-  const get = (rule?: string) => ok(api.GET("/api/v1/alerts", { params: { query: { rule, sort: "-since", limit: 1000 } }, signal }));
-  const { items, next } = await get();
-  if (!next) return items;
-  const outages = await get("outage");
-  return [...outages.items, ...items.filter((a) => a.rule !== "outage")];
-}
-
 /** What the last minute shows, and the lines above do not say yet. */
-function trafficLines({ total, gave_up: gaveUp, missing }: Schema<"Live">, above: readonly Line[], href: Href): Line[] {
+function trafficLines({ total, gave_up: gaveUp }: Schema<"Live">, above: readonly Line[], href: Href): Line[] {
   const lines: Line[] = [];
-  const calm = above.every(isCalm);
+  const calm = above.every((line) => isCalm(line) || line.key === "missing");
   // A tenant that is over its quota is no fault, and a client that gave up was not rejected.
   const rejected = (total.status["4xx"] ?? 0) - total.limited - gaveUp.requests;
   if (calm && total.error_ratio >= 0.01) {
@@ -104,9 +102,6 @@ function trafficLines({ total, gave_up: gaveUp, missing }: Schema<"Live">, above
       title: "Clients give up waiting", href: href("/requests", undefined, { status: clientLeft }),
       detail: `${exact(gaveUp.requests)} of ${exact(total.requests)} requests in the last minute got no response. Their clients left after about ${duration(Math.round(gaveUp.p50_ms / 1000) * 1000)}.`,
     });
-  }
-  if (above.length + lines.length === 0 && missing.length > 0) {
-    lines.push({ key: "missing", level: "ticket", title: "Data is incomplete", detail: `${missing.join(", ")} did not respond.`, href: href("/cluster") });
   }
   return lines;
 }
