@@ -3,9 +3,11 @@ package admin
 import (
 	"encoding/json"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
+	"sluice/node/admin/api"
 	"sluice/node/admin/logapi"
 )
 
@@ -38,6 +40,29 @@ func TestCapturesAreMadeAndEnd(t *testing.T) {
 	for _, want := range []int{http.StatusNoContent, http.StatusNotFound} {
 		if w := ask(t, s, http.MethodDelete, "/api/v1/captures/acme", "Bearer oidc-operator"); w.Code != want {
 			t.Errorf("delete: %d, want %d", w.Code, want)
+		}
+	}
+}
+
+func TestACaptureOrADrainSaysWhatItReplaces(t *testing.T) {
+	s, _ := newServer(t, new(bool))
+	audit, _ := s.deps.Audit.(*journal)
+	for path, members := range map[string]string{
+		"/api/v1/captures": `{"name":"acme","for":"1h"`, "/api/v1/drains": `{"service":"items","endpoint":"http://a"`,
+	} {
+		first, second := members+`,"reason":"the first"}`, members+`,"reason":"the second"}`
+		w := with(t, s, "POST", path, asOperator, first, "If-None-Match: *")
+		if expect(t, w, 201); w.Header().Get(api.WarningHeader) != "" {
+			t.Errorf("%s: the first call gets %v", path, w.Header())
+		}
+		expect(t, with(t, s, "POST", path, asOperator, second, "If-None-Match: *"), 412)
+		w = send(t, s, "POST", path, asOperator, second)
+		expect(t, w, 201)
+		if warning := w.Header().Get(api.WarningHeader); !strings.Contains(warning, "the operator started (the first)") {
+			t.Errorf("%s: the warning is %q", path, warning)
+		}
+		if before := string(audit.last(t).Before); !strings.Contains(before, "the first") {
+			t.Errorf("%s: the audit log has %q as the earlier state", path, before)
 		}
 	}
 }

@@ -1,7 +1,10 @@
 package api
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"time"
@@ -21,6 +24,27 @@ type Temporary[T any] struct {
 	id      func(T) string
 }
 
+// Revised is embedded in a temporary object that can be replaced under its id.
+type Revised struct {
+	Revision int64 `json:"revision,omitempty"` // is not stored, but a hash of the entry, so that every node has the same
+}
+
+func (r *Revised) revised() *Revised { return r }
+
+// revisionOf returns the revision in v, if it embeds [Revised]. Otherwise the result belongs to no object.
+func revisionOf(v any) *int64 {
+	if r, ok := v.(interface{ revised() *Revised }); ok {
+		return &r.revised().Revision
+	}
+	return new(int64)
+}
+
+// hashOf returns a positive number that JavaScript can hold exactly.
+func hashOf(entry []byte) int64 {
+	sum := sha256.Sum256(entry)
+	return int64(binary.BigEndian.Uint64(sum[:])>>16) + 1
+}
+
 // NewTemporary returns a Temporary that stores its objects in entries, under kind. id returns the key of an object.
 func NewTemporary[T any](kind string, entries *replicated.Store, log *slog.Logger, id func(T) string) Temporary[T] {
 	return Temporary[T]{kind, entries, log, id}
@@ -35,6 +59,7 @@ func (t Temporary[T]) List() (list []T) {
 				telemetry.KeyError, err)
 			continue
 		}
+		*revisionOf(&v) = hashOf(e.Value)
 		list = append(list, v)
 	}
 	return list
@@ -50,13 +75,43 @@ func (t Temporary[T]) Find(id string) any {
 	return First(t.List(), func(v T) bool { return t.id(v) == id })
 }
 
+// CheckSeen returns an error if the call has an If-Match, and the object with that id has another revision.
+func (t Temporary[T]) CheckSeen(c *Call, id string) error {
+	match, err := c.IfMatch()
+	if err != nil || match == noIfMatch {
+		return err
+	}
+	switch e, ok := t.entries.Get(t.kind, id); {
+	case !ok:
+		return changedMeanwhile("This " + t.kind + " has ended already.")
+	case match != AnyRevision && match != hashOf(e.Value):
+		return stale(t.kind, id, hashOf(e.Value))
+	}
+	return nil
+}
+
 // Start puts v in force on every node, in place of one with its id, and responds. A zero until is for ever.
 func (t Temporary[T]) Start(c *Call, v T, until time.Time) error {
-	if err := t.entries.Set(t.kind, t.id(v), must.JSON(v), until); err != nil {
+	was, entry := t.Find(t.id(v)), must.JSON(v)
+	if err := t.entries.Set(t.kind, t.id(v), entry, until); err != nil {
 		return Unavailable(AsSentence(err))
 	}
-	c.RecordChange(t.kind, t.id(v), nil, v)
+	*revisionOf(&v) = hashOf(entry)
+	c.RecordChange(t.kind, t.id(v), was, v)
 	return c.Respond(http.StatusCreated, v)
+}
+
+// WarnOfReplacing tells a caller that has named no revision what its call replaces: what that was, by whom and why, and
+// its end, which may be zero.
+func (c *Call) WarnOfReplacing(what, by, reason string, until time.Time) {
+	if c.R.Header.Get("If-Match") != "" {
+		return
+	}
+	end := "had no end"
+	if !until.IsZero() {
+		end = "was to last until " + until.UTC().Format(time.RFC3339)
+	}
+	c.Warn(ASCIIOnly(fmt.Sprintf("This replaces %s, which %s started (%s) and which %s.", what, by, reason, end)))
 }
 
 // End ends an object on every node, and responds.

@@ -81,6 +81,7 @@ type Drain struct {
 	By       string    `json:"by"`
 	Since    time.Time `json:"since"`
 	Until    time.Time `json:"until,omitzero"` // absent: until an operator ends it
+	api.Revised
 }
 
 func (g *Group) listServices(c *api.Call) error {
@@ -130,18 +131,24 @@ func (g *Group) startDrain(c *api.Call, body drainBody) error {
 		return api.Conflict(fmt.Sprintf("%s is the last endpoint of %s that is not drained, so it would still get "+
 			"requests. End another drain first, or add an endpoint to the configuration.", d.Endpoint, d.Service))
 	}
+	// An endpoint has at most one drain, because the id depends only on service and endpoint.
+	sum := sha256.Sum256([]byte(d.Service + "\x00" + d.Endpoint))
+	id := strings.ToLower(base32.StdEncoding.EncodeToString(sum[:])[:10])
+	if err := g.Drains.CheckSeen(c, id); err != nil {
+		return err
+	}
+	if was, drained := g.Drains.Find(id).(Drain); drained {
+		if c.MustNotExist() {
+			return api.Exists(d.Endpoint + " is drained already.")
+		}
+		c.WarnOfReplacing("the drain of "+was.Endpoint, was.By, was.Reason, was.Until)
+	}
 	if c.DryRun {
 		return c.OK(d)
 	}
-	// An endpoint has at most one drain, because the id depends only on service and endpoint.
-	sum := sha256.Sum256([]byte(d.Service + "\x00" + d.Endpoint))
-	d.ID = strings.ToLower(base32.StdEncoding.EncodeToString(sum[:])[:10])
-	was := g.Drains.Find(d.ID)
-	err := g.Drains.Start(c, d, d.Until)
-	if err == nil {
-		c.RecordChange("drain", d.Service+" "+d.Endpoint, was, d)
-	}
-	return err
+	d.ID = id
+	defer c.SetSubject("drain", d.Service+" "+d.Endpoint) // the id alone would mean nothing in the audit log
+	return g.Drains.Start(c, d, d.Until)
 }
 
 // undrained returns how many endpoints of the service would still get requests if d were added. It returns faults if
@@ -174,6 +181,9 @@ func undrained(all []Service, d *Drain) (left int, faults []api.Fault) {
 func (g *Group) endDrain(c *api.Call) error {
 	if d, ok := g.Drains.Find(c.Path("id")).(Drain); ok {
 		defer c.SetSubject("drain", d.Service+" "+d.Endpoint) // the id alone would mean nothing in the audit log
+	}
+	if err := g.Drains.CheckSeen(c, c.Path("id")); err != nil {
+		return err
 	}
 	return g.Drains.End(c, c.Path("id"))
 }

@@ -1,7 +1,9 @@
 package logapi
 
 import (
+	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"sluice/cluster/replicated"
@@ -20,6 +22,7 @@ type Capture struct {
 	Source string    `json:"source"` // file or api
 	By     string    `json:"by,omitempty"`
 	Reason string    `json:"reason,omitempty"`
+	api.Revised
 }
 
 // NewCaptures returns the set of payload captures, which is kept in the replicated store entries.
@@ -45,10 +48,25 @@ func (g *Group) startCapture(c *api.Call) error {
 	if len(faults) > 0 {
 		return api.Invalid(faults...)
 	}
+	c.SetSubject("capture", body.Name)
+	was, running := g.Captures.Find(body.Name).(Capture)
+	named := func(other Capture) bool { return other.Name == body.Name }
+	if c.MustNotExist() && (running || slices.ContainsFunc(g.ActiveCaptures(), named)) {
+		return api.Exists(fmt.Sprintf("The capture %q is running already.", body.Name))
+	}
+	if running {
+		c.WarnOfReplacing("the capture "+was.Name, was.By, was.Reason, was.Until)
+	}
 	return g.Captures.Start(c, Capture{
 		Name: body.Name, Route: body.Route, Tenant: body.Tenant, Status: body.Status, Sample: body.Sample,
 		Until: until, Source: "api", By: c.By.Name, Reason: body.Reason,
 	}, until)
 }
 
-func (g *Group) stopCapture(c *api.Call) error { return g.Captures.End(c, c.Path("name")) }
+func (g *Group) stopCapture(c *api.Call) error {
+	c.SetSubject("capture", c.Path("name"))
+	if err := g.Captures.CheckSeen(c, c.Path("name")); err != nil {
+		return err
+	}
+	return g.Captures.End(c, c.Path("name"))
+}

@@ -22,8 +22,11 @@ paths:
                   next: {type: string}
     post:
       summary: Log the payloads of some requests for a while, on every node
+      description: A second call with the same name replaces the first one, with a warning.
       x-role: operator
       tags: [captures]
+      parameters:
+        - {$ref: "#/components/parameters/ifNoneMatch"}
       requestBody:
         required: true
         content:
@@ -49,6 +52,7 @@ paths:
       tags: [captures]
       parameters:
         - {name: name, in: path, required: true, schema: {type: string}}
+        - {$ref: "#/components/parameters/ifMatch"}
       responses:
         "204": {description: The capture has ended.}
 components:
@@ -66,3 +70,4 @@ components:
         source: {enum: [file, api]}
         by: {type: string}
         reason: {type: string}
+        revision: {type: integer, description: "For If-Match. It changes with the capture, and has no order."}

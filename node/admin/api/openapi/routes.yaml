@@ -78,10 +78,12 @@ paths:
       summary: Drain an endpoint on every node
       description: >-
         New requests go to the other endpoints of the service, even if those are unhealthy; current requests finish. A drain
-        survives reloads, restarts and upgrades. A second call for the same endpoint replaces the first one.
+        survives reloads, restarts and upgrades. A second call for the same endpoint replaces the first one, with a warning.
       x-role: operator
       tags: [routes]
       parameters:
+        - {$ref: "#/components/parameters/ifMatch"}
+        - {$ref: "#/components/parameters/ifNoneMatch"}
         - {name: dry_run, in: query, description: "true: only check the change and return what would be written.", schema: {type: boolean}}
       requestBody:
         required: true
@@ -107,6 +109,7 @@ paths:
       tags: [routes]
       parameters:
         - {name: id, in: path, required: true, schema: {type: string}}
+        - {$ref: "#/components/parameters/ifMatch"}
       responses:
         "204": {description: The endpoint gets requests again.}
 components:
@@ -298,3 +301,4 @@ components:
         by: {type: string}
         since: {type: string, format: date-time}
         until: {type: string, format: date-time, description: "Absent: until an operator ends the drain."}
+        revision: {type: integer, description: "For If-Match. It changes with the drain, and has no order."}

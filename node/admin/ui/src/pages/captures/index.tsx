@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { useHref, useQuery, useRange, type PageProps } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import { Action, Badge, Empty, Filters, Find, Loaded, Name, percent, Table, Time, toast, useLoad } from "../../kit";
+import { Ask, Badge, Empty, Filters, Find, Loaded, Name, percent, Table, Time, toast, useLoad } from "../../kit";
 import { may } from "../../session";
 import { Person } from "../operators/person";
 import { stateOf } from "../requests/line";
@@ -30,21 +30,20 @@ function All() {
         <h2>Running</h2>
         <Loaded of={running} lines={1}>
           {({ items }) => items.length === 0 ? <p class="none">No capture is running, so no payloads are being logged.</p> : (
-            <ul>{items.map((c) => <Running key={`${c.source} ${c.name}`} of={c} onEnded={running.reload} />)}</ul>
+            <ul>{items.map((c) => <Running key={`${c.source} ${c.name}`} of={c} />)}</ul>
           )}
         </Loaded>
       </section>
       <h2>Captured payloads</h2>
       {may("operator") ? <Payloads live={Boolean(running.data?.items.length)} /> : <p>Only operators and admins can read payloads.</p>}
-      {starting && <StartCapture onChange={running.reload} onClose={() => setStarting(false)} />}
+      {starting && <StartCapture onClose={() => setStarting(false)} />}
     </>
   );
 }
 
-function Running({ of: c, onEnded }: { of: Schema<"Capture">; onEnded: () => void }) {
+function Running({ of: c }: { of: Schema<"Capture"> }) {
   const end = async () => {
-    await stopCapture(c.name);
-    onEnded();
+    await stopCapture(c);
     toast("Capture ended");
   };
   return (
@@ -54,7 +53,11 @@ function Running({ of: c, onEnded }: { of: Schema<"Capture">; onEnded: () => voi
         {c.status && ` with status ${c.status}`}. Ends <Time at={c.until} as="ago" />.
         <small class="below">{c.reason && <><bdi>{c.reason}</bdi> · </>}{c.name}{c.by && <> · <Person name={c.by} /></>}</small>
       </div>
-      {c.source === "file" ? <small>set in the configuration</small> : may("operator") && <Action run={end}>End</Action>}
+      {c.source === "file" ? <small>set in the configuration</small> : may("operator") && (
+        <Ask label="End" title={`End the capture ${c.name}?`} submit="End capture" run={end}>
+          <p>It stops logging the payloads of <Scope of={c} />. Those that it has logged stay.</p>
+        </Ask>
+      )}
     </li>
   );
 }

@@ -1,23 +1,22 @@
-import { api, ok } from "../../api/client";
-import { Dialog, Field, Form, toast } from "../../kit";
+import { api, asSeen, ok, onlyNew, type Schema } from "../../api/client";
+import { Dialog, Field, Form, toast, useOpened } from "../../kit";
 import { RouteField } from "../security/scope";
 import { TenantField } from "../tenants/field";
 
 const lengths = [["15m", "15 minutes"], ["1h", "1 hour"], ["6h", "6 hours"], ["24h", "1 day"], ["7d", "7 days"]] as const;
 const samples = [["1", "All"], ["0.1", "One in 10"], ["0.01", "One in 100"], ["0.001", "One in 1,000"]] as const;
 
-export async function stopCapture(name: string): Promise<void> {
-  await api.DELETE("/api/v1/captures/{name}", { params: { path: { name } } });
+export async function stopCapture({ name, revision }: Schema<"Capture">): Promise<void> {
+  await api.DELETE("/api/v1/captures/{name}", { params: { path: { name } }, headers: asSeen(revision) });
 }
 
 /** Starts a capture of the requests that meet all its conditions. */
-export function StartCapture({ onChange, onClose }: { onChange: () => void; onClose: () => void }) {
+export function StartCapture({ onClose }: { onClose: () => void }) {
+  const name = useOpened(`ui-${crypto.getRandomValues(new Uint32Array(1))[0]?.toString(36) ?? ""}`); // the same for a second submit
   const save = async ({ tenant, route, status, sample, for: length = "15m", reason = "" }: Record<string, string>) => {
-    const name = `ui-${Date.now().toString(36)}`; // a name that is in use would replace somebody's capture
-    const conditions = { ...(tenant && { tenant }), ...(route && { route }), ...(status && { status }) };
-    await ok(api.POST("/api/v1/captures", { body: { name, ...conditions, sample: Number(sample), for: length, reason } }));
-    onChange();
-    toast("Capture started", () => stopCapture(name).then(onChange));
+    const conditions = { ...(tenant && { tenant }), ...(route && { route }), ...(status && { status: status.toLowerCase().replaceAll(" ", "") }) };
+    const made = await ok(api.POST("/api/v1/captures", { headers: onlyNew, body: { name, ...conditions, sample: Number(sample), for: length, reason } }));
+    toast("Capture started", () => stopCapture(made));
     onClose();
   };
   return (

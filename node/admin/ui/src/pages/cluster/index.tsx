@@ -1,5 +1,5 @@
 import { api, ok, type Schema } from "../../api/client";
-import { Action, Badge, Command, duration, Empty, exact, Loaded, Meter, percent, short, Stat, Table, Time, toast, useLoad, type Column, type State } from "../../kit";
+import { Ask, Badge, Command, duration, Empty, exact, Loaded, Meter, percent, short, Stat, Table, Time, toast, useLoad, type Column, type State } from "../../kit";
 import { useLive } from "../../live";
 import { may } from "../../session";
 import "./cluster.css";
@@ -33,7 +33,10 @@ export function Cluster() {
 function verdict(list: readonly Node[]): [State, string] {
   const there = list.filter((n) => n.state !== "left");
   const away = there.filter((n) => n.state !== "ready");
-  if (away.length > 0) return ["bad", `${away.map((n) => n.name).join(", ")} ${away.length > 1 ? "are" : "is"} not serving traffic. ${there.length - away.length} of ${there.length} nodes are up.`];
+  if (away.length > 0) { // a node that does not respond to its peers may still serve traffic
+    const said = away.map((n) => `${n.name} is ${states[n.state][1]}`).join(", ");
+    return ["bad", `${said}. ${there.length - away.length} of ${there.length} nodes are up.`];
+  }
   const serve = there.length === 1 ? "The node is up" : `All ${there.length} nodes are up`;
   if (there.some((n) => n.config?.refused)) return ["warn", `${serve}, but a configuration was rejected. The previous one is still active.`];
   if (new Set(there.map((n) => n.config?.hash).filter(Boolean)).size > 1) return ["warn", `${serve}, but their configurations differ.`];
@@ -173,7 +176,6 @@ function Upgrade() {
   const end = async (generation: number) => {
     await ok(api.POST("/api/v1/generations/{generation}/drain", { params: { path: { generation } } }));
     toast("The previous process is closing its streams");
-    load.reload();
   };
   return (
     <Loaded of={load} lines={3}>
@@ -185,11 +187,15 @@ function Upgrade() {
             <h2>Upgrades</h2>
             <p>{s.node} runs version {s.build.version}. Uptime: {s.uptime}{s.generation > 1 && `, since upgrade ${exact(s.generation - 1)}`}.</p>
             {predecessor && (
-              <p>
+              <div>
                 <Badge state="info">The previous process is finishing its requests</Badge>{" "}
                 {streams.length > 0 && <>{streams.map(([kind, n]) => `${exact(n)} ${kind}`).join(", ")} </>}
-                {may("operator") && <Action run={() => end(s.generation - 1)}>Close streams now</Action>}
-              </p>
+                {may("operator") && (
+                  <Ask label="Close streams now" title="Close the previous process's streams?" submit="Close streams" run={() => end(s.generation - 1)}>
+                    <p>Their clients on {s.node} are disconnected, and have to connect again.</p>
+                  </Ask>
+                )}
+              </div>
             )}
             <p>To upgrade without dropping requests, install the new binary and run this on the node:</p>
             <Command text="sluice reload --upgrade" />

@@ -69,8 +69,9 @@ export function Add() {
 
 function Reload() {
   const reload = async () => {
-    const { changed } = await ok(api.POST("/api/v1/config:reload"));
-    toast(changed ? "Configuration reloaded" : "Configuration is already up to date");
+    const { changed, needs_upgrade: waiting = [] } = await ok(api.POST("/api/v1/config:reload"));
+    if (waiting.length > 0) toast(`Configuration reloaded, except for settings that need an upgrade or a restart: ${waiting.join(", ")}`);
+    else toast(changed ? "Configuration reloaded" : "Configuration is already up to date");
   };
   return may("operator") ? <Action run={reload}>Reload this node</Action> : null;
 }

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { useHref } from "../../address";
-import { api, ok, type Schema } from "../../api/client";
-import { Action, Badge, Dialog, Empty, exact, Field, Form, Loaded, short, Time, toast, useLoad } from "../../kit";
+import { api, asSeen, ok, type Schema } from "../../api/client";
+import { Ask, Badge, Dialog, Empty, exact, Field, Form, Loaded, short, Time, toast, useLoad } from "../../kit";
 import { may } from "../../session";
 import { Person } from "../operators/person";
 import { TenantName } from "../tenants/name";
@@ -10,6 +10,7 @@ import { Latency } from "./latency";
 
 type Service = Schema<"Service">;
 type Endpoint = Service["endpoints"][number];
+type Drain = Schema<"Drain">;
 type Capacity = NonNullable<Service["capacity"]>[number];
 
 /** One service: its latency, the state of its endpoints, and how to change it. */
@@ -36,11 +37,8 @@ export function Services({ only }: { only?: string }) {
   const [draining, setDraining] = useState<{ service: string; endpoint: string }>();
   const services = useLoad((signal) => ok(api.GET("/api/v1/services", { signal })), [], { every: 5000 });
   const href = useHref();
-  const back = async (id: string, url: string) => {
-    await ok(api.DELETE("/api/v1/drains/{id}", { params: { path: { id } } }));
-    toast(`${url} is back in rotation`);
-    services.reload();
-  };
+  const drainOf = ({ service, endpoint }: { service: string; endpoint: string }) =>
+    services.data?.items.find((s) => s.name === service)?.endpoints.find((e) => e.url === endpoint)?.drain;
   return (
     <section class="tenant-part" id="services">
       <header><h2>{only ? "Upstreams" : "Services"}</h2></header>
@@ -71,12 +69,12 @@ export function Services({ only }: { only?: string }) {
                       {s.endpoints.map((e) => (
                         <tr key={e.url}>
                           <td>{e.url}{e.weight !== 1 && <small class="below">weight {e.weight}</small>}</td>
-                          <td><StateOf of={e} /></td>
+                          <td><StateOf of={e} missing={missing} /></td>
                           <td class="number minor">{exact(sum(e, "inflight"))}</td>
                           <td class="number minor">{short(sum(e, "requests"))}</td>
                           <td class="number minor">{short(sum(e, "failures"))}</td>
                           {may("operator") && (
-                            <td>{e.drain ? <Action run={() => back(e.drain?.id ?? "", e.url)}>End drain</Action> : (
+                            <td>{e.drain ? <EndDrain of={e.drain} /> : (
                               <button type="button" aria-label={`Drain ${e.url}`} onClick={() => setDraining({ service: s.name, endpoint: e.url })}>Drain</button>
                             )}</td>
                           )}
@@ -90,10 +88,7 @@ export function Services({ only }: { only?: string }) {
           </>
         )}
       </Loaded>
-      {draining && <DrainEndpoint {...draining} onClose={() => setDraining(undefined)} onDone={() => {
-        setDraining(undefined);
-        services.reload();
-      }} />}
+      {draining && <DrainEndpoint {...draining} current={drainOf(draining)} onClose={() => setDraining(undefined)} />}
     </section>
   );
 }
@@ -122,7 +117,7 @@ function sum(e: Endpoint, what: "inflight" | "requests" | "failures"): number {
   return e.nodes.reduce((n, node) => n + node[what], 0);
 }
 
-function StateOf({ of: e }: { of: Endpoint }) {
+function StateOf({ of: e, missing }: { of: Endpoint; missing: readonly string[] }) {
   const all = e.nodes.length;
   const sick = e.nodes.filter((n) => n.state !== "healthy");
   const until = sick.find((n) => n.ejected_until)?.ejected_until;
@@ -138,21 +133,54 @@ function StateOf({ of: e }: { of: Endpoint }) {
   const draining = e.nodes.filter((n) => n.drained).length;
   return (
     <>
-      {draining < all ? <Badge state="warn">draining on {draining} of {all} nodes</Badge> : left > 0 ? <Badge state="warn">draining</Badge> : <Badge state="idle">drained: safe to shut down</Badge>}
-      <small class="below">{e.drain.reason}, <Person name={e.drain.by} />; {e.drain.until ? <>ends <Time at={e.drain.until} as="ago" /></> : "no end time"}</small>
+      {draining < all || missing.length > 0 ? <Badge state="warn">draining on {draining} of {all + missing.length} nodes</Badge>
+        : left > 0 ? <Badge state="warn">draining</Badge> : <Badge state="idle">drained: safe to shut down</Badge>}
+      <small class="below"><DrainFacts of={e.drain} /></small>
     </>
   );
 }
 
-function DrainEndpoint({ service, endpoint, onClose, onDone }: { service: string; endpoint: string; onClose: () => void; onDone: () => void }) {
-  const drain = async (v: Record<string, string>) => {
-    await ok(api.POST("/api/v1/drains", { body: { service, endpoint, reason: v.reason ?? "", ...(v.for && { for: v.for }) } }));
-    toast(`Draining ${endpoint}`);
-    onDone();
+function DrainFacts({ of: { reason, by, until } }: { of: Drain }) {
+  return <>{reason}, <Person name={by} />; {until ? <>ends <Time at={until} as="ago" /></> : "no end time"}</>;
+}
+
+function EndDrain({ of: drain }: { of: Drain }) {
+  const end = async () => {
+    await api.DELETE("/api/v1/drains/{id}", { params: { path: { id: drain.id } }, headers: asSeen(drain.revision) });
+    toast(`${drain.endpoint} is back in rotation`);
   };
   return (
+    <Ask label="End drain" title={`End the drain of ${drain.endpoint}?`} submit="End drain" run={end}>
+      <p><DrainFacts of={drain} />.</p>
+      <p>All nodes will send requests to this upstream again while it is healthy.</p>
+    </Ask>
+  );
+}
+
+interface DrainProps {
+  service: string;
+  endpoint: string;
+  /** A drain that somebody has started since the dialog opened. */
+  current: Drain | undefined;
+  onClose: () => void;
+}
+
+function DrainEndpoint({ service, endpoint, current, onClose }: DrainProps) {
+  const [replaced, setReplaced] = useState<Drain>();
+  const drain = async (v: Record<string, string>) => {
+    await api.POST("/api/v1/drains", { headers: asSeen(replaced?.revision), body: { service, endpoint, reason: v.reason ?? "", ...(v.for && { for: v.for }) } });
+    toast(`Draining ${endpoint}`);
+    onClose();
+  };
+  const existing = () => current && (
+    <>
+      <p><DrainFacts of={replaced ?? current} />.</p>
+      {!replaced && <button type="button" onClick={() => setReplaced(current)}>Change that drain</button>}
+    </>
+  );
+  return (
     <Dialog title={`Drain ${endpoint}`} onClose={onClose}>
-      <Form submit="Drain" onSubmit={drain} onCancel={onClose}>
+      <Form submit={replaced ? "Replace drain" : "Drain"} onSubmit={drain} existing={existing} onCancel={onClose}>
         <p>All nodes send new requests to the other upstreams of {service}. Requests in flight finish normally.</p>
         <Field label="Duration" name="for" value="1h" options={[["1h", "1 hour"], ["15m", "15 minutes"], ["4h", "4 hours"], ["24h", "1 day"], ["", "Until ended manually"]]} />
         <Field label="Reason" name="reason" required autoFocus placeholder="Kernel upgrade" />
