@@ -2,6 +2,7 @@ package liveapi
 
 import (
 	"cmp"
+	"maps"
 	"net/http"
 	"regexp"
 	"slices"
@@ -18,6 +19,7 @@ type EndpointTraffic struct {
 	Operation string `json:"operation,omitempty"`
 	Route     string `json:"route,omitempty"`
 	Tenant    string `json:"tenant,omitempty"`
+	Shared    bool   `json:"shared,omitempty"` // of a route's operation: other routes' requests may be included
 	Traffic
 }
 
@@ -28,9 +30,16 @@ func (g *Group) liveEndpoints(c *api.Call) error {
 	if err != nil {
 		return err
 	}
+	route := c.Query("route")
 	services := map[string]string{}          // by route
 	routes := map[string][]configapi.Route{} // by service
+	reached := map[string]bool{}             // services that a route other than the selected one leads to
 	for _, r := range g.Routing.Routes() {
+		if route != "" && r.Name != route {
+			for _, service := range servicesOf(&r) {
+				reached[service] = true
+			}
+		}
 		services[r.Name] = r.Service
 		routes[r.Service] = append(routes[r.Service], r)
 	}
@@ -41,6 +50,7 @@ func (g *Group) liveEndpoints(c *api.Call) error {
 		switch k.Kind {
 		case series.Operation:
 			e.Service, e.Operation = series.Parts(k.Name)
+			e.Shared = reached[e.Service]
 			if strings.Contains(e.Operation, " /") { // HTTP operations replace a service's routes; MCP tools do not
 				described[e.Service] = true
 			}
@@ -57,7 +67,6 @@ func (g *Group) liveEndpoints(c *api.Call) error {
 		}
 	}
 	tenant := c.Query("tenant")
-	route := c.Query("route")
 	service := c.Query("service")
 	items := slices.DeleteFunc(api.NotNil(all), func(e EndpointTraffic) bool {
 		if service != "" && e.Service != service {
@@ -84,6 +93,19 @@ func (g *Group) liveEndpoints(c *api.Call) error {
 		Missing []string          `json:"missing"`
 		Items   []EndpointTraffic `json:"items"`
 	}{w.Report.Covered.Seconds(), api.NotNil(w.Missing), items})
+}
+
+// servicesOf returns all services that may respond to a route's requests.
+func servicesOf(r *configapi.Route) []string {
+	services := []string{r.Service}
+	for _, s := range r.Split {
+		services = append(services, s.Service)
+	}
+	if r.ServiceFor != nil {
+		services = slices.AppendSeq(services, maps.Values(r.ServiceFor.Tenants))
+		services = slices.AppendSeq(services, maps.Values(r.ServiceFor.Tiers))
+	}
+	return services
 }
 
 // pathParameter is a parameter in the path of an operation, such as {id}.

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/browser"
 	"sluice/test/internal/gateways"
 	"sluice/test/internal/issuers"
 )
@@ -61,6 +62,7 @@ func TestUIDrainsAnEndpoint(t *testing.T) {
 	p.Sees("the last endpoint of items")
 	p.Click("Cancel")
 	p.Click("End drain")
+	p.Click("End drain") // in the question
 	p.Sees("is back in rotation")
 	testkit.Eventually(t, testkit.Timeout, func() error {
 		if who := answering(); who != "map[a:true b:true]" {
@@ -88,6 +90,7 @@ routes:
   - {name: item, path: /items/*, methods: [GET], service: shop, auth: none}
   - {name: stripped, path: /v2/search, strip: /v2, service: shop, auth: none}
   - {name: hosted, host: "*.shop.example", path: /items/*, methods: [DELETE], service: shop, auth: none}
+logs: {access: {file: "{{.Dir}}/access.log"}}
 `
 
 const operationsDocument = `{"openapi": "3.1.0", "info": {"title": "shop", "version": "1"}, "paths": {
@@ -131,4 +134,28 @@ func TestARouteListsOnlyItsOwnEndpoints(t *testing.T) {
 			t.Errorf("the route %s has the operations %q, want %q", route, got, want)
 		}
 	}
+
+	// Two routes lead to GET /search. Each has its own figures.
+	for range 3 {
+		client.Get("/search").Want(200)
+	}
+	testkit.Await(t, "the requests are logged", func() bool {
+		var counts struct {
+			By struct {
+				Operation []struct {
+					Value    string
+					Requests int
+				}
+			}
+		}
+		admin.Get("/api/v1/requests:count?by=operation&route=rest", testkit.Bearer(gateways.OperatorToken)).Want(200).JSON(&counts)
+		return strings.Contains(fmt.Sprint(counts), "{GET /search 3}")
+	})
+	p := (&ui{Gateway: g, token: gateways.OperatorToken}).open(t, "/ui/routes/rest")
+	p.Sees("GET /search", "Tenants in the last minute")
+	ofSearch := slices.DeleteFunc(endpointRows(p), func(row string) bool { return !strings.Contains(row, "GET /search") })
+	if len(ofSearch) != 1 || !strings.HasPrefix(ofSearch[0], "GET /search 3 ") {
+		t.Errorf("the rows are %q, want one with the route's 3 requests", ofSearch)
+	}
+	browser.Picture(t, p, "route-shared")
 }

@@ -27,6 +27,7 @@ paths:
       description: |
         An endpoint is an operation of a service that has an OpenAPI document, and otherwise a route. With `tenant`, the
         items are the tenant's routes. With `route`, they are the route, its tenants and the operations that it leads to.
+        Operations are measured for each service, so see `shared`.
       x-role: viewer
       tags: [live]
       parameters:
@@ -120,7 +121,13 @@ components:
         more_tenants: {type: integer, description: The number of tenants that top has left out.}
     EndpointTraffic:
       allOf:
-        - {type: object, properties: {service: {type: string}, operation: {type: string}, route: {type: string}, tenant: {type: string}}}
+        - type: object
+          properties:
+            service: {type: string}
+            operation: {type: string}
+            route: {type: string}
+            tenant: {type: string}
+            shared: {type: boolean, description: "Of a route's operation: other routes lead to the service too, and their requests are included. /api/v1/requests:count has the route's own."}
         - {$ref: "#/components/schemas/Traffic"}
     LiveStep:
       allOf:

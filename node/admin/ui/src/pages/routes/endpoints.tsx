@@ -13,6 +13,11 @@ export function Errors({ share }: { share: number }) {
   return isFailing(share) ? <Badge state={share >= 0.05 ? "bad" : "warn"}>{percent(share)}</Badge> : <>{percent(share)}</>;
 }
 
+/** Names the nodes whose traffic the figures lack. */
+export function Uncounted({ nodes = [] }: { nodes?: readonly string[] | undefined }) {
+  return nodes.length > 0 && <p><Badge state="warn">Incomplete</Badge> The traffic of {nodes.join(", ")} is not counted, for lack of a response.</p>;
+}
+
 export interface EndpointRow {
   key: string;
   /** The name, as a link to the endpoint's requests. */

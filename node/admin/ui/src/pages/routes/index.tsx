@@ -4,7 +4,7 @@ import { measuredWords } from "../../api/history";
 import { Badge, duration, Empty, exact, Loaded, short, useLoad } from "../../kit";
 import { limitWords } from "../tiers/limit";
 import { Add } from "./configure";
-import { Errors } from "./endpoints";
+import { Errors, Uncounted } from "./endpoints";
 import { Slower, useSlower } from "./latency";
 import { OneRoute, splitWords } from "./route";
 import { OneService, Services } from "./services";
@@ -33,6 +33,7 @@ function All() {
       <Tester />
       <section class="tenant-part">
         <header><h2>Routes</h2><span class="tenant-quiet">Sorted by precedence: the most specific route wins.{live.data?.seconds ? ` Traffic ${measuredWords(range, live.data.seconds)}.` : ""}</span></header>
+        <Uncounted nodes={live.data?.missing} />
         <Loaded of={routes} lines={6}>
           {({ items }) => items.length > 0 ? <RouteTable items={items} traffic={live.data?.routes ?? []} /> : <Empty title="No routes yet"><p>Use the example below to add one.</p></Empty>}
         </Loaded>

@@ -1,7 +1,8 @@
 import { liveQuery, useHref, useQuery, useRange } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { loadSteps, measuredWords, type Subject } from "../../api/history";
-import { Badge, Chart, duration, Loaded, Switch, Time, useLoad } from "../../kit";
+import { Badge, capital, Chart, duration, Loaded, Switch, Time, useLoad } from "../../kit";
+import { LoggedEndpoints } from "../tenants/endpoints";
 import { TenantName, useKnownNames } from "../tenants/name";
 import { EndpointsHint, EndpointTable, isFailing } from "./endpoints";
 
@@ -59,8 +60,11 @@ export function useEndpoints(of: Scope = {}) {
     if (e.tenant && !of.tenant) return rise(e) ? 2 : 4;
     return errors(e) > 0 || rise(e) ? 1 : 3;
   };
-  const items = (load.data?.items ?? []).toSorted((a, b) => rank(a) - rank(b) || errors(b) - errors(a));
-  return { of, load, items, rise, hasNow, showsNow, measured: whole.data?.seconds };
+  const items = (load.data?.items ?? []).filter((e) => !e.shared).toSorted((a, b) => rank(a) - rank(b) || errors(b) - errors(a));
+  // A route that shares its service with others has only its tenants here.
+  const shared = [whole, minute].some(({ data }) => data?.items.some((e) => e.shared));
+  const by = of.tenant ? "route" : shared ? "tenant" : "endpoint";
+  return { of, by, load, items, rise, hasNow, showsNow, measured: whole.data?.seconds };
 }
 
 type Endpoints = ReturnType<typeof useEndpoints>;
@@ -74,22 +78,25 @@ export function Latency({ of }: { of: Scope }) {
   const endpoints = useEndpoints(of);
   if (of.tenant && endpoints.load.data?.items.length === 0) return null; // the tenant's chart says why
   return (
-    <section class="tenant-part">
-      <EndpointsHeader endpoints={endpoints} />
-      <EndpointList endpoints={endpoints} />
-      <LatencyChart endpoints={endpoints} />
-    </section>
+    <>
+      {of.route && endpoints.by === "tenant" && <LoggedEndpoints of={{ route: of.route }} />}
+      <section class="tenant-part">
+        <EndpointsHeader endpoints={endpoints} />
+        <EndpointList endpoints={endpoints} />
+        <LatencyChart endpoints={endpoints} />
+      </section>
+    </>
   );
 }
 
 /** The heading of the list, with the time that its figures cover. */
-export function EndpointsHeader({ endpoints: { of, hasNow, showsNow, measured } }: { endpoints: Endpoints }) {
+export function EndpointsHeader({ endpoints: { by, hasNow, showsNow, measured } }: { endpoints: Endpoints }) {
   const range = useRange();
   const [, setQuery] = useQuery();
   const within = showsNow ? "in the last minute" : measured !== undefined && measuredWords(range, measured);
   return (
     <header class="routes-period">
-      <h2>{of.tenant ? "Routes" : "Endpoints"} <small>{within}</small></h2>
+      <h2>{capital(by)}s <small>{within}</small></h2>
       {hasNow && (
         <Switch label="Period of the figures" options={[["", "Now"], ["range", "Whole range"]]}
           value={showsNow ? "" : "range"} onChange={(period) => setQuery({ endpoints: period || undefined })} />
@@ -98,7 +105,7 @@ export function EndpointsHeader({ endpoints: { of, hasNow, showsNow, measured } 
   );
 }
 
-export function EndpointList({ endpoints: { of, load, items, rise } }: { endpoints: Endpoints }) {
+export function EndpointList({ endpoints: { of, by, load, items, rise } }: { endpoints: Endpoints }) {
   const href = useHref();
   const services = [...new Set(items.flatMap((e) => e.service ?? []))];
   const undescribed = services.filter((s) => !items.some((e) => e.service === s && e.operation)).sort();
@@ -124,11 +131,11 @@ export function EndpointList({ endpoints: { of, load, items, rise } }: { endpoin
         </p>
       ) : (
         <>
-          <EndpointTable heading={of.tenant && "Route"} errors="5xx" rows={items.map(row)} first={rows} />
+          <EndpointTable heading={capital(by)} errors="5xx" rows={items.map(row)} first={rows} />
           {items.some((e) => e.operation) && (
             <p class="rest">Paths outside the OpenAPI document are not listed. <a href={href("/requests", undefined, { route: of.route, status: "5xx" })}>View all errors</a></p>
           )}
-          {!of.tenant && undescribed.length > 0 && (
+          {by === "endpoint" && undescribed.length > 0 && (
             <EndpointsHint>No endpoint is known for {undescribed.length > 1 ? `${undescribed.length} services` : `the service ${undescribed.join()}`}.</EndpointsHint>
           )}
         </>
@@ -138,12 +145,12 @@ export function EndpointList({ endpoints: { of, load, items, rise } }: { endpoin
 }
 
 /** The p95 latency of the first endpoints of the list. */
-export function LatencyChart({ endpoints: { of, items, measured } }: { endpoints: Endpoints }) {
+export function LatencyChart({ endpoints: { of, by, items, measured } }: { endpoints: Endpoints }) {
   const tenants = useKnownNames(); // the table loads them
   if (measured === undefined || items.length === 0) return null;
   const label = (e: Endpoint) => (of.route && e.tenant ? `tenant ${tenants.get(e.tenant) ?? e.tenant}` : nameOf(e, of));
   const first = items.slice(0, lines).map((e) => ({ label: label(e), subject: subjectOf(e) }));
-  return <Lines title={`Latency by ${of.tenant ? "route" : "endpoint"}`} of={first.sort((a, b) => a.label.localeCompare(b.label))} measured={measured} />;
+  return <Lines title={`Latency by ${by}`} of={first.sort((a, b) => a.label.localeCompare(b.label))} measured={measured} />;
 }
 
 function subjectOf({ operation, service, route, tenant }: Endpoint): Subject {

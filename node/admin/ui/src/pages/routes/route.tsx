@@ -8,6 +8,7 @@ import { TenantName } from "../tenants/name";
 import { LimitHits } from "../tiers/hits";
 import { limitWords } from "../tiers/limit";
 import { Configure } from "./configure";
+import { Uncounted } from "./endpoints";
 import { Latency } from "./latency";
 import { Callers, commaList, quotas, Request, responseWords, useModeWords } from "./words";
 
@@ -53,6 +54,7 @@ function Traffic({ name }: { name: string }) {
   const count = (n = 0) => (live.seconds > 0 ? short(n) : "–");
   return (
     <>
+      <Uncounted nodes={live.missing} />
       <div class="stats">
         <Stat title="Requests" value={count(now?.requests)} more={measuredWords(range, live.seconds)} />
         <Stat title="Errors" value={now ? percent(now.error_ratio) : "–"} more="5xx responses" state={now && now.error_ratio >= 0.01 ? (now.error_ratio >= 0.05 ? "bad" : "warn") : undefined} />

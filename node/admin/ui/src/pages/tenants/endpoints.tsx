@@ -8,28 +8,35 @@ type Counts = Schema<"RequestCounts">;
 /** The most values that the API lists. */
 const top = 100;
 
-/** A tenant's endpoints. They are counted in the access logs, because no metric has both tenant and endpoint. */
+type Scope = { tenant: string; route?: undefined } | { route: string; tenant?: undefined };
+
+/** A tenant's endpoints. */
 export function TenantEndpoints({ tenant }: { tenant: string }) {
+  return <LoggedEndpoints of={{ tenant }} />;
+}
+
+/** The endpoints of a tenant or a route. They are counted in the access logs, because the metrics have those of services. */
+export function LoggedEndpoints({ of }: { of: Scope }) {
   const { since, until, within, seconds } = useRange();
   const load = useLoad((signal) => ok(api.GET("/api/v1/requests:count", {
-    params: { query: { tenant, by: "operation", order: "failed", top, since, until } }, signal,
-  })), [tenant, since, until], { every: until || seconds > 3600 ? 0 : 30_000 }); // each count reads the logs of all nodes
+    params: { query: { ...of, by: "operation", order: "failed", top, since, until } }, signal,
+  })), [of.tenant, of.route, since, until], { every: of.route || until || seconds > 3600 ? 0 : 30_000 }); // each count reads the logs of all nodes
   return (
     <section class="tenant-part">
       <header><h2>Endpoints <small>{within}</small></h2></header>
       <Loaded of={load} lines={4}>
-        {(counts) => <><Gaps counts={counts} /><Operations counts={counts} tenant={tenant} /></>}
+        {(counts) => <><Gaps counts={counts} /><Operations counts={counts} of={of} /></>}
       </Loaded>
     </section>
   );
 }
 
 /** The failing operations come first, then the slowest. */
-function Operations({ counts, tenant }: { counts: Counts; tenant: string }) {
+function Operations({ counts, of }: { counts: Counts; of: Scope }) {
   const href = useHref();
-  if (counts.total.requests === 0) return <p class="tenant-quiet">No requests of this tenant were found in the access logs.</p>;
+  if (counts.total.requests === 0) return <p class="tenant-quiet">No requests of this {of.route ? "route" : "tenant"} were found in the access logs.</p>;
   const rows = (counts.by.operation ?? []).map((item): EndpointRow => {
-    const query = { tenant, operation: item.value };
+    const query = { ...of, operation: item.value };
     return {
       ...item, key: item.value, error_ratio: item.failed / item.requests,
       title: <a href={href("/requests", undefined, query)}><bdi>{item.value}</bdi></a>,
@@ -49,7 +56,7 @@ function Operations({ counts, tenant }: { counts: Counts; tenant: string }) {
       {unnamed > 0 && total === rows.length && (
         <EndpointsHint>
           No endpoint is known for {exact(unnamed)} of {exact(counts.total.requests)} requests.
-          {unnamedFailed > 0 && <> <a href={href("/requests", undefined, { tenant, kind: "failed" })}>{exact(unnamedFailed)} of them failed</a>.</>}
+          {unnamedFailed > 0 && <> <a href={href("/requests", undefined, { ...of, kind: "failed" })}>{exact(unnamedFailed)} of them failed</a>.</>}
         </EndpointsHint>
       )}
     </>
