@@ -24,7 +24,7 @@ var lists = []string{
 // volatile are revisions, the times at which something happened, and what traffic changes. Ends are compared.
 var volatile = []string{
 	"revision", "since", "created_at", "updated_at",
-	"hits", "last_used",
+	"hits", "last_used", "last_seen",
 }
 
 func (w *world) state() state {
