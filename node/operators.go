@@ -85,7 +85,9 @@ func (a *app) newAdminGroups(names *tenantref.Resolver) ([]api.Group, selfservic
 	}
 	groups := []api.Group{
 		tenants, keys, domains, usage,
-		&alertapi.Group{Alerts: a.alerts, TestNotices: a.notices.Test, InForce: a.inForce, WhyNoTenant: names.WhyNoTenant},
+		&alertapi.Group{
+			Alerts: a.alerts, TestNotices: a.notices.Test, InForce: a.inForce, WhyNoTenant: names.WhyNoTenant,
+		},
 		&auditapi.Group{Store: db},
 		&banapi.Group{
 			Bans: a.bans, Cluster: a.banNodes, FileBans: a.gateway.FileBans, Save: a.replicated.Save,

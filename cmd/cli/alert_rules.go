@@ -102,7 +102,8 @@ func alertRuleSet(a view[store.AlertRule]) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := a.put(cmd, resource("alert-rules", name), given(cmd, "reason").with("condition", condition)); err != nil {
+		body := given(cmd, "reason").with("condition", condition)
+		if err := a.put(cmd, resource("alert-rules", name), body); err != nil {
 			return err
 		}
 		i := slices.IndexFunc(before, func(r alertapi.Rule) bool { return r.Name == name })

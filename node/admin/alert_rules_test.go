@@ -126,6 +126,7 @@ services: {app: {upstreams: ["http://127.0.0.1:8000"]}}
 routes: [{name: export, path: /export, service: app, auth: none}]
 `), func(string) (string, bool) { return "", false })
 	must.Do(problems.Err())
+	doc.Admin = s.doc.Admin
 	s.doc = doc
 	for condition, why := range map[string]string{
 		"error_rate > 500%":                  "never beyond",

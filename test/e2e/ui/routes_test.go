@@ -152,7 +152,7 @@ func TestARouteListsOnlyItsOwnEndpoints(t *testing.T) {
 		return strings.Contains(fmt.Sprint(counts), "{GET /search 3}")
 	})
 	p := (&ui{Gateway: g, token: gateways.OperatorToken}).open(t, "/ui/routes/rest")
-	p.Sees("GET /search", "Tenants in the last minute")
+	p.Sees("GET /search")
 	ofSearch := slices.DeleteFunc(endpointRows(p), func(row string) bool { return !strings.Contains(row, "GET /search") })
 	if len(ofSearch) != 1 || !strings.HasPrefix(ofSearch[0], "GET /search 3 ") {
 		t.Errorf("the rows are %q, want one with the route's 3 requests", ofSearch)

@@ -9,7 +9,7 @@ type Silence = Schema<"Silence">;
 
 export function Silences() {
   const [open, setOpen] = useState(false);
-  const rules = useLoad((signal) => ok(api.GET("/api/v1/alerts/rules", { params: { query: { limit: 1000 } }, signal })), [open]);
+  const rules = useLoad((signal) => ok(api.GET("/api/v1/alerts/rules", { params: { query: { limit: 1000 } }, signal })), [], { every: follow });
   const end = async (s: Silence) => {
     await api.DELETE("/api/v1/silences/{id}", { params: { path: { id: s.id } } });
     toast("Silence ended");

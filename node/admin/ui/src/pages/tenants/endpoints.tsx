@@ -17,10 +17,11 @@ export function TenantEndpoints({ tenant }: { tenant: string }) {
 
 /** The endpoints of a tenant or a route. They are counted in the access logs, because the metrics have those of services. */
 export function LoggedEndpoints({ of }: { of: Scope }) {
+  const { tenant, route } = of;
   const { since, until, within, seconds } = useRange();
   const load = useLoad((signal) => ok(api.GET("/api/v1/requests:count", {
-    params: { query: { ...of, by: "operation", order: "failed", top, since, until } }, signal,
-  })), [of.tenant, of.route, since, until], { every: of.route || until || seconds > 3600 ? 0 : 30_000 }); // each count reads the logs of all nodes
+    params: { query: { tenant, route, by: "operation", order: "failed", top, since, until } }, signal,
+  })), [tenant, route, since, until], { every: route || until || seconds > 3600 ? 0 : 30_000 }); // each count reads the logs of all nodes
   return (
     <section class="tenant-part">
       <header><h2>Endpoints <small>{within}</small></h2></header>
