@@ -134,6 +134,9 @@ func (s *Server) serve(pattern string, needed api.Role, h api.Handler) http.Hand
 			c.WriteError(err)
 		}
 		if c.By.Role != api.RoleNone && c.Mutates() && !c.DryRun {
+			if err != nil && c.Entry.Kind == "" {
+				c.SetSubject(intendedSubject(c))
+			}
 			c.Record(now)
 		} else if c.Mutates() {
 			s.auditRefusal(c, now, err)
@@ -165,16 +168,17 @@ func (s *Server) admit(c *api.Call, needed api.Role) error {
 }
 
 // auditRefusal records a call that was rejected before its operator was known, if it looks like an attack: a cross-site
-// change, or a sign-in with an invalid link, token or code. Anybody can cause these, so they are throttled by address.
+// change, or a sign-in with an invalid link, token or code, or without a role. Strangers can cause these, so they are
+// throttled by address.
 func (s *Server) auditRefusal(c *api.Call, now time.Time, err error) {
 	refused, ok := errors.AsType[*api.Error](err)
-	signIn := c.Pattern == "POST /api/v1/session" && api.HasStatus(err, http.StatusUnauthorized)
+	signIn := c.Pattern == "POST /api/v1/session" && (api.HasStatus(err, http.StatusUnauthorized) || c.By.Name != "")
 	suspicious := ok && (signIn || refused.Word == "cross-origin")
 	if !suspicious || s.refusals.wait(c.From) > 0 {
 		return
 	}
 	s.refusals.failed(c.From)
-	c.By = api.Operator{Name: "unknown"}
+	c.By.Name = cmp.Or(c.By.Name, "unknown")
 	c.Entry = store.Entry{Reason: "rejected: " + refused.Detail}
 	if signIn {
 		c.SetSubject("session", "")
@@ -183,6 +187,7 @@ func (s *Server) auditRefusal(c *api.Call, now time.Time, err error) {
 		c.Entry.Reason = "rejected: it came from a page of " + api.Shorten(page)
 		if x := s.sessionOf(c.R); x != nil {
 			c.By = x.Operator
+			c.SetSubject(intendedSubject(c))
 		}
 	}
 	c.Record(now)

@@ -121,6 +121,7 @@ func (s *Server) signIn(c *api.Call, body struct{ Token, Link, Code, State strin
 	if by.Role == api.RoleNone {
 		s.deps.Log.Warn("an operator without a role signed in",
 			telemetry.KeyClient, c.From.String(), telemetry.KeyName, by.Name)
+		c.By = by // for the audit log
 		return api.RoleMissing(displayName(by) + " is known to the provider, but has none of the roles viewer, " +
 			"operator and admin here; see admin.oidc.roles_claim.")
 	}

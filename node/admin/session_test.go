@@ -375,6 +375,9 @@ func TestTheProvidersLogInBeginsASession(t *testing.T) {
 	if w := b.call("POST", "/api/v1/session", `{"code":"stranger","state":"`+begin()+`"}`); w.Code != 403 || !strings.Contains(w.Body.String(), "bob@example.com") {
 		t.Errorf("without a role: %d %s", w.Code, w.Body)
 	}
+	if e := s.deps.Audit.(*journal).last(t); e.Kind != "session" || e.Status != 403 || e.Role != "none" || !strings.Contains(e.Reason, "bob@example.com") {
+		t.Errorf("the audit log has %+v for a sign-in without a role", e)
+	}
 	// Signing out says where to end the session at the provider, also to a person without a role.
 	if w := b.call("DELETE", "/api/v1/session", ""); w.Code != 200 || !strings.Contains(w.Body.String(), "https://id.example/logout?u2") {
 		t.Errorf("signed out: %d %s", w.Code, w.Body)

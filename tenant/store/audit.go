@@ -54,6 +54,7 @@ func (t *txn) audit(e *Entry) {
 // Filter selects entries of the audit log. Zero fields select all.
 type Filter struct {
 	Kind, ID, Operator string
+	Part               string    // of the id, or of the present name of a tenant or an API key
 	Since, Until       time.Time // at Since or later, and before Until; to the millisecond
 }
 
@@ -72,9 +73,20 @@ func (s *Store) Audit(ctx context.Context, before int64, limit int, f Filter) ([
 	narrow("operator =", f.Operator != "", clean(f.Operator))
 	narrow("time_ms >=", !f.Since.IsZero(), f.Since.UnixMilli())
 	narrow("time_ms <", !f.Until.IsZero(), f.Until.UnixMilli())
+	if f.Part != "" {
+		args = append(args, "%"+escapeLike(clean(f.Part))+"%")
+		matches := fmt.Sprintf(`%s $%d ESCAPE '!'`, s.byDialect("LIKE", "ILIKE"), len(args))
+		// The name from tokens is an object.
+		name := s.byDialect("COALESCE(body ->> '$.name.value', body ->> '$.name')",
+			"COALESCE(CAST(body AS JSONB) #>> '{name,value}', CAST(body AS JSONB) ->> 'name')")
+		where += fmt.Sprintf(" AND (id %[1]s OR id IN (SELECT id FROM objects WHERE kind IN ('%s', '%s', '%s') AND %s %[1]s))",
+			matches, KindTenant, KindClaims, KindKey, name)
+	}
 	return query(ctx, s, (*Entry).fields,
 		fmt.Sprintf("SELECT %s FROM audit WHERE %s ORDER BY n DESC LIMIT %d", auditColumns, where, limit), args...)
 }
+
+var escapeLike = strings.NewReplacer("!", "!!", "%", "!%", "_", "!_").Replace
 
 // AuditKinds returns the kinds that the entries of the audit log have, in order.
 func (s *Store) AuditKinds(ctx context.Context) ([]string, error) {

@@ -42,7 +42,7 @@ func (g *Group) listAudit(c *api.Call) error {
 			return api.BadParameter("after", api.NotNext)
 		}
 	}
-	f := store.Filter{Kind: c.Query("kind"), ID: c.Query("id"), Operator: c.Query("operator")}
+	f := store.Filter{Kind: c.Query("kind"), ID: c.Query("id"), Part: c.Query("q"), Operator: c.Query("operator")}
 	var faults api.Faults
 	for name, at := range map[string]*time.Time{"since": &f.Since, "until": &f.Until} {
 		if text := c.Query(name); text != "" {
@@ -119,6 +119,9 @@ func (g *Group) listOperators(c *api.Call) error {
 	for _, e := range entries {
 		if e.Method != api.MethodToken && e.Method != api.MethodOIDC {
 			continue // the gateway itself, as when it reloads
+		}
+		if e.Role == api.RoleNone.String() {
+			continue // a sign-in that was rejected
 		}
 		if _, seen := at[e.Operator]; !seen {
 			at[e.Operator] = len(items)

@@ -11,6 +11,7 @@ paths:
         - {$ref: "#/components/parameters/after"}
         - {name: kind, in: query, description: "Only changes of this kind of object: tenant, tier, key, ban, bypass …", schema: {type: string}}
         - {name: id, in: query, description: Only changes of the object with this id., schema: {type: string}}
+        - {name: q, in: query, description: "Only changes of objects whose id contains this text, or of tenants and API keys whose name does.", schema: {type: string}}
         - {name: since, in: query, description: Only actions at this time or later., schema: {type: string, format: date-time}}
         - {name: until, in: query, description: Only actions before this time., schema: {type: string, format: date-time}}
         - {name: operator, in: query, description: Only actions by this operator., schema: {type: string}}
