@@ -97,7 +97,7 @@ type app struct {
 	alerts       *alerts
 	notices      *notices.Service
 	explainer    *view.Explainer
-	replay       func(context.Context, string) *firewallapi.Replay
+	replay       firewallapi.Replayer
 	hits         *view.Hits
 	banNodes     *view.BanNodes
 	cluster      *view.Cluster

@@ -1,6 +1,8 @@
 package proxy
 
 import (
+	"time"
+
 	"sluice/proxy/body"
 	"sluice/proxy/firewall"
 	"sluice/proxy/quota"
@@ -105,9 +107,9 @@ func (g *Gateway) CheckExclusion(rule int, tag string) error {
 	return g.live().firewall.CheckExclusion(rule, tag)
 }
 
-// ReplayRefused inspects a rejected request again, by its id. It returns nil if this node does not have it.
-func (g *Gateway) ReplayRefused(id string) *firewall.Replay {
+// ReplayRefused inspects a rejected request again. See [firewall.Firewall.Replay].
+func (g *Gateway) ReplayRefused(id string, at time.Time) *firewall.Replay {
 	g.CatchUp()
 	snap := g.live()
-	return g.firewall.Replay(&snap.firewall, id, snap.router.Has)
+	return g.firewall.Replay(&snap.firewall, id, at, snap.router.Has)
 }

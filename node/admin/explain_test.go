@@ -6,12 +6,16 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"sluice/node/admin/firewallapi"
 	"sluice/telemetry/trace"
 )
 
-func explain(_ context.Context, id string) (*trace.Explanation, []string, error) {
+func explain(_ context.Context, id string, _ time.Time) (*trace.Explanation, []string, error) {
+	if id == "frozen" {
+		return nil, []string{"gw-3"}, nil
+	}
 	if id != "one" {
 		return nil, nil, nil
 	}
@@ -38,8 +42,16 @@ func TestARequestIsExplained(t *testing.T) {
 	}
 }
 
+func TestANodeThatDoesNotRespondMayHaveTheRequest(t *testing.T) {
+	s, _ := newServer(t, new(bool))
+	w := ask(t, s, http.MethodGet, "/api/v1/requests/frozen", "Bearer oidc-viewer")
+	if w.Code != http.StatusNotFound || !strings.Contains(w.Body.String(), "gw-3 did not respond, and may have") {
+		t.Errorf("%d %s", w.Code, w.Body)
+	}
+}
+
 // replay knows the request "one".
-func replay(_ context.Context, id string) *firewallapi.Replay {
+func replay(_ context.Context, id string, _ time.Time) *firewallapi.Replay {
 	if id != "one" {
 		return nil
 	}

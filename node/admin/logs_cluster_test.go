@@ -56,7 +56,7 @@ func TestLogsOfAllNodesAreMergedByTimeInPages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if pages == 0 && (!slices.Equal(page.Missing, []string{"gone"}) || len(page.Nodes) != 3) {
+		if !slices.Equal(page.Missing, []string{"gone"}) || (pages == 0 && len(page.Nodes) != 3) {
 			t.Errorf("nodes %v, missing %v", page.Nodes, page.Missing)
 		}
 		for _, item := range page.Items {
@@ -80,5 +80,36 @@ func TestLogsOfAllNodesAreMergedByTimeInPages(t *testing.T) {
 	}
 	if _, err := logapi.SearchNodes(t.Context(), nodes, q, 1, "1:2"); err == nil {
 		t.Error("the cursor of a single node's page is accepted")
+	}
+}
+
+// A ban is made, lifted and made again, and an exception is made for its target. Three nodes log each of these.
+func TestABansEventsAreListedOnceForAllNodes(t *testing.T) {
+	events := []string{`ban_made","action":"block`, `ban_over","action":"block`, `ban_made","action":"block`, `ban_made","action":"allow`}
+	var nodes []logapi.Node
+	for n := range 3 {
+		var text string
+		for i, e := range events {
+			text += fmt.Sprintf(`{"time":"2026-12-20T08:00:0%d.00%dZ","kind":"%s","target":"192.0.2.1"}`+"\n", i, n, e)
+		}
+		file := filepath.Join(t.TempDir(), "security.log")
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		nodes = append(nodes, loggedNode(fmt.Sprint("gw-", n), file))
+	}
+	s, _ := newServer(t, new(bool))
+	s.logNodes = func() []logapi.Node { return nodes }
+	for query, want := range map[string]int{"": 12, "&copies=false": 4, "&copies=false&limit=1": 4, "&copies=false&limit=3": 4} {
+		path := "/api/v1/logs/security?scope=cluster" + query
+		page := get[logapi.Page](t, s, path)
+		got := len(page.Items)
+		for page.Next != "" {
+			page = get[logapi.Page](t, s, path+"&after="+page.Next)
+			got += len(page.Items)
+		}
+		if got != want {
+			t.Errorf("%s has %d lines, want %d", path, got, want)
+		}
 	}
 }

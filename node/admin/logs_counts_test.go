@@ -126,7 +126,7 @@ func TestAServicesOwnErrorsToTenantsAreNotHostile(t *testing.T) {
 		accessLine(time.Minute, "192.0.2.3", 404, `,"origin":"no-operation","tenant":"globex"`)
 	s, _ := newServer(t, new(bool))
 	s.logNodes = func() []logapi.Node { return []logapi.Node{memoryNode{name: "gw-1", text: text}.node()} }
-	want := logapi.Tally{Requests: 10, Refused: 10, Attack: 1, Invalid: 9, Benign: 6}
+	want := logapi.Tally{Requests: 10, Refused: 10, Attack: 1, Invalid: 9, Benign: 6, Passed: 1}
 	for group, first := range map[string]string{"suspect": "192.0.2.1", "hostile": "203.0.113.7"} {
 		got := get[logapi.Summary](t, s, "/api/v1/requests:count?by=address&top=1&order="+group)
 		if got.Total != want || got.By["address"][0].Value != first {

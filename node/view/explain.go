@@ -3,13 +3,12 @@ package view
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"net/url"
+	"strings"
 	"time"
 
 	"sluice/cluster"
 	"sluice/cluster/query"
-	"sluice/node/admin/api"
 	"sluice/node/admin/logapi"
 	"sluice/telemetry"
 	"sluice/telemetry/trace"
@@ -23,7 +22,7 @@ const explainTopic = "explain"
 type Explainer struct {
 	d        *Deps
 	LogNodes func() []logapi.Node                  // this node and the others
-	topic    *query.Topic[string, json.RawMessage] // the payload is a request ID
+	topic    *query.Topic[string, json.RawMessage] // the payload is a request ID, or that, a space and a time
 }
 
 // NewExplainer returns the explainer of this node.
@@ -58,9 +57,9 @@ func (x *Explainer) source(log string) logapi.Source {
 }
 
 // local looks for a request in this node's memory.
-func (x *Explainer) local(id string) *trace.Explanation {
+func (x *Explainer) local(id string, at time.Time) *trace.Explanation {
 	x.d.Gateway.CatchUp()
-	r, j, ok := x.d.Traces.Find(id)
+	r, j, ok := x.d.Traces.FindAt(id, at)
 	if !ok {
 		return nil
 	}
@@ -72,8 +71,10 @@ func (x *Explainer) local(id string) *trace.Explanation {
 }
 
 // respond returns the explanation for another node, or null if this node does not know the request ID.
-func (x *Explainer) respond(_ context.Context, id *string) *json.RawMessage {
-	text, err := json.Marshal(x.local(*id))
+func (x *Explainer) respond(_ context.Context, asked *string) *json.RawMessage {
+	id, when, _ := strings.Cut(*asked, " ")
+	at, _ := time.Parse(time.RFC3339, when) // zero if there is none
+	text, err := json.Marshal(x.local(id, at))
 	if err != nil || len(text) > cluster.MaxMessage-1024 {
 		text = []byte("null")
 	}
@@ -81,11 +82,18 @@ func (x *Explainer) respond(_ context.Context, id *string) *json.RawMessage {
 }
 
 // Explain implements [logapi.Explain].
-func (x *Explainer) Explain(ctx context.Context, id string) (e *trace.Explanation, missing []string, err error) {
-	if e := x.local(id); e != nil {
+func (x *Explainer) Explain(ctx context.Context, id string, at time.Time) (*trace.Explanation, []string, error) {
+	if e := x.local(id, at); e != nil {
 		return e, nil, nil
 	}
-	responses, missing := x.topic.AskOthers(ctx, &id)
+	asked, conditions := id, url.Values{"request_id": {id}, "limit": {"1"}}
+	if !at.IsZero() {
+		at = at.UTC().Truncate(time.Millisecond)
+		asked += " " + at.Format(time.RFC3339Nano) // a node of 0.11.0 knows no such id, so its log is searched
+		conditions.Set("since", at.Format(time.RFC3339Nano))
+		conditions.Set("until", at.Add(time.Millisecond).Format(time.RFC3339Nano))
+	}
+	responses, missing := x.topic.AskOthers(ctx, &asked)
 	for name, text := range responses {
 		var remote *trace.Explanation
 		if json.Unmarshal(*text, &remote) == nil && remote != nil {
@@ -93,16 +101,15 @@ func (x *Explainer) Explain(ctx context.Context, id string) (e *trace.Explanatio
 			return remote, missing, nil
 		}
 	}
-	return x.fromLogs(ctx, id)
+	return x.fromLogs(ctx, conditions)
 }
 
 // fromLogs looks for a request in the access logs of all nodes.
-func (x *Explainer) fromLogs(ctx context.Context, id string) (e *trace.Explanation, missing []string, err error) {
-	q := logapi.Query{Log: "access", Conditions: url.Values{"request_id": {id}, "limit": {"1"}}}
+func (x *Explainer) fromLogs(ctx context.Context, conditions url.Values) (e *trace.Explanation, _ []string, _ error) {
+	conditions.Set("memory", "true") // otherwise, a cluster without files does not say which nodes are missing
+	q := logapi.Query{Log: "access", Conditions: conditions}
 	page, err := logapi.SearchNodes(ctx, x.LogNodes(), q, 1, "")
-	if _, ok := errors.AsType[*api.Error](err); ok {
-		return nil, nil, nil // no node writes the log to a file
-	} else if err != nil {
+	if err != nil {
 		return nil, nil, err
 	}
 	if len(page.Items) > 0 {

@@ -2,6 +2,7 @@ package view
 
 import (
 	"context"
+	"time"
 
 	"sluice/cluster/query"
 	"sluice/node/admin/firewallapi"
@@ -16,7 +17,8 @@ const replayTopic = "replay"
 // replayRequest and replayResponse go between nodes. Fields can be added, but never changed or removed.
 type (
 	replayRequest struct {
-		ID string `json:"id"`
+		ID   string    `json:"id"`
+		Time time.Time `json:"time,omitzero"`
 	}
 	replayResponse struct {
 		Replay *firewallapi.Replay `json:"replay,omitempty"`
@@ -24,18 +26,18 @@ type (
 )
 
 // NewReplay returns a function that has a refused request inspected again by the node that keeps it.
-func NewReplay(gateway *proxy.Gateway, g *member.Membership) func(ctx context.Context, id string) *firewallapi.Replay {
+func NewReplay(gateway *proxy.Gateway, g *member.Membership) firewallapi.Replayer {
 	topic := query.Add(g, query.Options[replayRequest, replayResponse]{
 		Name: replayTopic,
 		Local: func(_ context.Context, q *replayRequest) *replayResponse {
-			return &replayResponse{replay(gateway, q.ID)}
+			return &replayResponse{replay(gateway, q.ID, q.Time)}
 		},
 	})
-	return func(ctx context.Context, id string) *firewallapi.Replay {
-		if own := replay(gateway, id); own != nil {
+	return func(ctx context.Context, id string, at time.Time) *firewallapi.Replay {
+		if own := replay(gateway, id, at); own != nil {
 			return own
 		}
-		responses, _ := topic.AskOthers(ctx, &replayRequest{id})
+		responses, _ := topic.AskOthers(ctx, &replayRequest{id, at})
 		for _, a := range responses {
 			if a.Replay != nil {
 				return a.Replay
@@ -45,8 +47,8 @@ func NewReplay(gateway *proxy.Gateway, g *member.Membership) func(ctx context.Co
 	}
 }
 
-func replay(gateway *proxy.Gateway, id string) *firewallapi.Replay {
-	found := gateway.ReplayRefused(id)
+func replay(gateway *proxy.Gateway, id string, at time.Time) *firewallapi.Replay {
+	found := gateway.ReplayRefused(id, at)
 	if found == nil {
 		return nil
 	}

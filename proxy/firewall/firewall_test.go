@@ -105,7 +105,7 @@ func TestDetectModeRecordsWhatBlockModeRejects(t *testing.T) {
 			t.Errorf("%s: its copy still takes %d bytes", c.what, n)
 		}
 	}
-	if replay := f.Replay(rules, "id", func(int) bool { return true }); replay == nil || !replay.Passes || len(replay.Needed) == 0 {
+	if replay := f.Replay(rules, "id", time.Time{}, func(int) bool { return true }); replay == nil || !replay.Passes || len(replay.Needed) == 0 {
 		t.Errorf("the replay of the attack is %+v, want exceptions with which it passes", replay)
 	}
 }

@@ -71,13 +71,14 @@ func (k *rejectedRequests) evict(now time.Time) {
 }
 
 // find returns the first request with this id, or nil. Clients may choose their ids, and must not be able to put
-// another request in the place of the one that an operator has looked at.
-func (k *rejectedRequests) find(id string, now time.Time) *rejectedRequest {
+// another request in the place of the one that an operator has looked at. Unless at is zero, the request must have begun
+// in its millisecond.
+func (k *rejectedRequests) find(id string, at, now time.Time) *rejectedRequest {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.evict(now)
 	for _, one := range k.list {
-		if one.id == id {
+		if one.id == id && (at.IsZero() || one.at.UnixMilli() == at.UnixMilli()) {
 			return one
 		}
 	}
@@ -94,10 +95,10 @@ type Replay struct {
 	LongText      bool   // of then, see [crs.Verdict.LongText]
 }
 
-// Replay inspects a rejected request again, by its id. It returns nil if this node does not have it. inUse
-// reports whether a route has not been removed.
-func (f *Firewall) Replay(rules *Rules, id string, inUse func(route int) bool) *Replay {
-	past := f.rejected.find(id, time.Now())
+// Replay inspects a rejected request again, by its id and its optional time. It returns nil if this node does not have
+// it. inUse reports whether a route has not been removed.
+func (f *Firewall) Replay(rules *Rules, id string, at time.Time, inUse func(route int) bool) *Replay {
+	past := f.rejected.find(id, at, time.Now())
 	if past == nil {
 		return nil
 	}

@@ -118,8 +118,14 @@ func cloneWAF(w *telemetry.WAFRecord) *telemetry.WAFRecord {
 
 // Find returns the newest request with this id, the gateway's or the service's.
 func (m *Memory) Find(id string) (r *telemetry.Record, j *Request, ok bool) {
+	return m.FindAt(id, time.Time{})
+}
+
+// FindAt is [Memory.Find] among the requests that began in the millisecond of at, unless that is zero.
+func (m *Memory) FindAt(id string, at time.Time) (r *telemetry.Record, j *Request, ok bool) {
+	wanted := func(s *slot) bool { return (at.IsZero() || s.time.UnixMilli() == at.UnixMilli()) && s.has(id) }
 	for i := range m.shards {
-		for _, s := range m.shards[i].copies(func(s *slot) bool { return s.has(id) }) {
+		for _, s := range m.shards[i].copies(wanted) {
 			if !ok || !s.time.Before(r.Time) {
 				r, j = s.decode()
 				ok = true

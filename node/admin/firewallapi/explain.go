@@ -1,10 +1,18 @@
 package firewallapi
 
 import (
+	"context"
+	"strings"
+	"time"
+
+	"sluice/internal/timetext"
 	"sluice/node/admin/api"
 	"sluice/telemetry"
 	"sluice/telemetry/trace"
 )
+
+// Replayer inspects a rejected request again. It returns nil if no node has the request. at is as for [logapi.Explain].
+type Replayer func(ctx context.Context, requestID string, at time.Time) *Replay
 
 // Explained is the response to GET /api/v1/requests/{id}.
 type Explained struct {
@@ -27,9 +35,29 @@ func (g *Group) explanationOf(c *api.Call, id string) (*trace.Explanation, []str
 	if !telemetry.ValidRequestID(id) {
 		return nil, nil, api.NotFound("request", id)
 	}
-	x, missing, err := g.Explain(c.R.Context(), id)
-	if err == nil && x == nil {
-		err = api.Absent("No node has the request " + id + " in memory or in its access log.")
+	at, err := requestTime(c)
+	if err != nil {
+		return nil, nil, err
 	}
-	return x, missing, err
+	x, missing, err := g.Explain(c.R.Context(), id, at)
+	switch {
+	case err != nil || x != nil:
+		return x, missing, err
+	case len(missing) > 0:
+		return nil, nil, api.Absent(strings.Join(missing, ", ") + " did not respond, and may have the request " + id +
+			". The other nodes do not have it.")
+	}
+	return nil, nil, api.Absent("No node has the request " + id + " in memory or in its access log.")
+}
+
+// requestTime returns the time that selects one of several requests with the same id, or zero.
+func requestTime(c *api.Call) (time.Time, error) {
+	if c.Query("time") == "" {
+		return time.Time{}, nil
+	}
+	at, err := timetext.Parse(c.Query("time"))
+	if err != nil {
+		return at, api.BadParameter("time", err.Error())
+	}
+	return at, nil
 }

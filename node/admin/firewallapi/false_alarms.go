@@ -127,7 +127,11 @@ func (g *Group) allowRequest(c *api.Call) error {
 // falseAlarm finds the exclusions that a request needs. It replays the request if a node still has it, and otherwise
 // derives them from the request's line in the access log.
 func (g *Group) falseAlarm(c *api.Call, id string) (*FalseAlarm, error) {
-	if r := g.Replay(c.R.Context(), id); r != nil {
+	at, err := requestTime(c)
+	if err != nil {
+		return nil, err
+	}
+	if r := g.Replay(c.R.Context(), id, at); r != nil {
 		x := &FalseAlarm{Route: r.Route, Tenant: r.Tenant, Exclusions: append([]Exclusion{}, r.Needed...),
 			Tried: true, Passes: r.Passes, Limit: r.Limit}
 		if needsNothing := r.Passes && len(r.Needed) == 0; !needsNothing {
@@ -305,7 +309,7 @@ func (g *Group) addFindings(c *api.Call, id string, x *trace.Explanation) {
 	if x.Firewall == nil || len(x.Firewall.Findings) == 0 || c.By.Role < api.RoleOperator {
 		return
 	}
-	if r := g.Replay(c.R.Context(), id); r != nil {
+	if r := g.Replay(c.R.Context(), id, line.Time); r != nil {
 		x.Firewall.Findings = r.Findings
 	}
 }

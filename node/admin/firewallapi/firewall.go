@@ -1,7 +1,6 @@
 package firewallapi
 
 import (
-	"context"
 	"encoding/base64"
 	"fmt"
 	"net/http"
@@ -23,8 +22,8 @@ type Group struct {
 	CheckExclusion func(rule int, tag string) error
 	// DryRun has the firewall inspect a request without sending it. An error says why it cannot.
 	DryRun func(Request) (Verdict, error)
-	// Replay inspects a rejected request again. It returns nil if no node has the request.
-	Replay     func(ctx context.Context, requestID string) *Replay
+
+	Replay     Replayer
 	Explain    logapi.Explain
 	LogNodes   func() []logapi.Node
 	RouteNames api.RouteNames

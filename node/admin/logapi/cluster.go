@@ -1,6 +1,7 @@
 package logapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -204,6 +205,11 @@ func (s *nodeLog) fill(ctx context.Context, scanned *segment.Result, mu *sync.Mu
 	}
 }
 
+// missedNode is the position in a cursor of a node that did not respond. Later pages lack its lines too, and say so.
+const missedNode = "missed"
+
+var errMissed = errors.New("the node did not respond for an earlier page")
+
 // SearchNodes searches the logs of all nodes, and merges the results, newest first. It keeps the order of the lines
 // within each node's log, even where their timestamps are out of order.
 func SearchNodes(ctx context.Context, nodes []Node, q Query, limit int, after string) (*Page, error) {
@@ -215,12 +221,19 @@ func SearchNodes(ctx context.Context, nodes []Node, q Query, limit int, after st
 	var sources []*nodeLog
 	for _, n := range nodes {
 		next, there := positions[n.Name]
-		if after == "" || there {
+		switch {
+		case next == missedNode:
+			sources = append(sources, &nodeLog{Node: n, err: errMissed})
+		case after == "" || there:
 			sources = append(sources, &nodeLog{Node: n, query: q, next: next})
 		}
 	}
-	var mu sync.Mutex // guards page.Scanned
-	for len(page.Items) < limit {
+	var events *banEvents
+	if q.Log == "security" && !api.IsTrue(cmp.Or(q.Conditions.Get("copies"), "true")) {
+		events = newBanEvents()
+	}
+	var mu sync.Mutex                              // guards page.Scanned
+	for len(page.Items) < limit || events != nil { // the copies of the last line must not begin the next page
 		var asking sync.WaitGroup
 		for _, s := range sources {
 			if len(s.lines) == 0 && !s.exhausted && s.err == nil {
@@ -241,7 +254,12 @@ func SearchNodes(ctx context.Context, nodes []Node, q Query, limit int, after st
 			break
 		}
 		line := newest.lines[0]
-		page.Items = append(page.Items, line.Text)
+		if events == nil || !events.isCopy(newest.Name, line.Text) {
+			if len(page.Items) == limit {
+				break
+			}
+			page.Items = append(page.Items, line.Text)
+		}
 		newest.lines, newest.next = newest.lines[1:], line.Next
 	}
 	left, notInFileAnywhere := map[string]string{}, true
@@ -262,11 +280,15 @@ func SearchNodes(ctx context.Context, nodes []Node, q Query, limit int, after st
 	slices.Sort(page.Nodes)
 	slices.Sort(page.Missing)
 	if len(left) > 0 {
+		for _, name := range page.Missing {
+			left[name] = missedNode
+		}
 		page.Next = api.EncodeCursor(left)
 	}
 	return page, ctx.Err()
 }
 
 // Explain returns the trace of a request, which shows how the gateway arrived at its response, and the nodes that did
-// not respond. x is nil if no node knows the request.
-type Explain func(ctx context.Context, requestID string) (x *trace.Explanation, missing []string, err error)
+// not respond. x is nil if no node knows the request. Clients can repeat an id, so at, unless it is zero, selects the
+// request with that time in the access log.
+type Explain func(ctx context.Context, id string, at time.Time) (x *trace.Explanation, missing []string, err error)

@@ -13,18 +13,24 @@ import (
 	"sluice/telemetry/segment"
 )
 
-// OutcomeCounts has the number of requests per outcome, in the order of Outcomes. The last element counts the invalid
-// requests that are ordinary API use: see [logFields.isBenign].
-type OutcomeCounts [numOutcomes + 1]int64
+// OutcomeCounts has the number of requests per outcome, in the order of Outcomes. The further elements count parts of
+// outcomes.
+type OutcomeCounts [numOutcomes + 2]int64
 
-// benignCount is the place of the benign requests in OutcomeCounts.
-const benignCount = numOutcomes
+// The places of the further elements in OutcomeCounts.
+const (
+	benignCount = numOutcomes + iota // invalid requests that are ordinary API use: see [logFields.isBenign]
+	passedCount                      // attacks to which the service has responded
+)
 
 // countsOf returns the counts of one request.
 func countsOf(l *logFields) (c OutcomeCounts) {
 	c[l.outcome()] = 1
 	if l.isBenign() {
 		c[benignCount] = 1
+	}
+	if string(l.origin) == "upstream" {
+		c[passedCount] = c[outcomeAttack]
 	}
 	return c
 }

@@ -24,6 +24,7 @@ type Tally struct {
 	Ban      int64 `json:"ban"`
 	Invalid  int64 `json:"invalid"`
 	Benign   int64 `json:"benign"` // those of Invalid that are a service's 4xx response to a tenant
+	Passed   int64 `json:"passed"` // those of Attack that were only detected, and got the service's response
 }
 
 func tallyOf(c *OutcomeCounts) Tally {
@@ -32,6 +33,7 @@ func tallyOf(c *OutcomeCounts) Tally {
 		Requests: all, Refused: refused, Good: c[outcomeGood], Failed: c[outcomeFailed],
 		Auth: c[outcomeAuth], Limit: c[outcomeLimit],
 		Attack: c[outcomeAttack], Ban: c[outcomeBan], Invalid: c[outcomeInvalid], Benign: c[benignCount],
+		Passed: c[passedCount],
 	}
 }
 

@@ -203,7 +203,7 @@ func explainOwnRequest(c ownLines) error {
 	if !telemetry.ValidRequestID(id) {
 		return unknown
 	}
-	x, _, err := c.explain(c.R.Context(), id)
+	x, _, err := c.explain(c.R.Context(), id, time.Time{})
 	if err != nil || x == nil {
 		return cmp.Or(err, error(unknown))
 	}

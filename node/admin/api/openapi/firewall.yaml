@@ -61,6 +61,7 @@ paths:
       tags: [firewall]
       parameters:
         - {name: id, in: path, required: true, description: The request id., schema: {type: string}}
+        - {name: time, in: query, description: "The request's time in the access log, if its id is repeated.", schema: {type: string, format: date-time}}
         - {name: dry_run, in: query, description: "true: only return what would be written.", schema: {type: boolean}}
       requestBody:
         required: true

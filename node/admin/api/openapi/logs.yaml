@@ -35,6 +35,7 @@ paths:
         - &audit {name: audit, in: query, description: "false leaves operators' changes out of the security log.", schema: {type: boolean}}
         - &limit {name: limit, in: query, description: "Lines on a page, 100 by default. When following, the number of past lines that come first, 0 by default.", schema: {type: integer, minimum: 1, maximum: 10000}}
         - &after {$ref: "#/components/parameters/after"}
+        - {name: copies, in: query, description: "With scope=cluster: false returns one line for the start or the end of a ban, and not one of each node.", schema: {type: boolean}}
         - {name: memory, in: query, description: "With scope=cluster: on nodes that do not write the access log to a file, search the requests in memory.", schema: {type: boolean}}
       responses:
         "200":

@@ -45,6 +45,7 @@ paths:
       tags: [requests]
       parameters:
         - {name: id, in: path, required: true, description: The X-Request-ID., schema: {type: string}}
+        - {name: time, in: query, description: "The request's time in the access log, if its id is repeated.", schema: {type: string, format: date-time}}
       responses:
         "200":
           description: The explanation.
@@ -142,7 +143,7 @@ components:
                   match: {type: string}
     Tally:
       type: object
-      required: &tally [requests, refused, good, failed, auth, limit, attack, ban, invalid, benign]
+      required: &tally [requests, refused, good, failed, auth, limit, attack, ban, invalid, benign, passed]
       properties: &tallies
         requests: {type: integer, description: All requests.}
         refused: {type: integer, description: "The sum of auth, limit, attack, ban and invalid."}
@@ -154,9 +155,10 @@ components:
         ban: {type: integer, description: "Rejected by a ban, an address list or a country."}
         invalid: {type: integer, description: "Malformed, or for something that does not exist: other 4xx."}
         benign: {type: integer, description: "The part of invalid that a service itself returned to a tenant, such as its 404s."}
+        passed: {type: integer, description: "The part of attack that was only detected, and got the service's response."}
     TalliedItem:
       type: object
-      required: [value, requests, refused, good, failed, auth, limit, attack, ban, invalid, benign]
+      required: [value, requests, refused, good, failed, auth, limit, attack, ban, invalid, benign, passed]
       properties:
         value: {type: string}
         <<: *tallies
@@ -179,7 +181,7 @@ components:
           type: array
           items:
             type: object
-            required: [time, requests, refused, good, failed, auth, limit, attack, ban, invalid, benign]
+            required: [time, requests, refused, good, failed, auth, limit, attack, ban, invalid, benign, passed]
             properties: {time: {type: string, format: date-time}, <<: *tallies}
         by: {type: object, description: Counts by dimension., additionalProperties: {type: array, items: {$ref: "#/components/schemas/TalliedItem"}}}
         by_total: {type: object, description: "The number of values of each dimension, listed or not. Raise top or add a filter to see more.", additionalProperties: {type: integer}}
