@@ -52,7 +52,7 @@ var table = slices.Concat(tenantActions, tierActions, keyActions, customerAction
 
 // unchanging has the forms and buttons that change nothing, by file, each with what it does.
 var unchanging = []map[string][]string{
-	tenantOthers, tierOthers, keyOthers, customerOthers, securityOthers, operationOthers,
+	tenantOthers, tierOthers, keyOthers, customerOthers, securityOthers, operationOthers, recordOthers,
 }
 
 func TestTheTableHasEveryAction(t *testing.T) {

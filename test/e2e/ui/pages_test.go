@@ -125,7 +125,7 @@ func TestUIByKeyboard(t *testing.T) {
 	t.Logf("first paint after %.0f ms", browser.Eval[float64](p, `performance.getEntriesByName("first-contentful-paint")[0].startTime`))
 
 	p.Press("?")
-	p.Sees("Search tenants, users, requests, IP addresses and routes")
+	p.Sees("Search tenants, users, requests, IP addresses, routes and services")
 	p.Press(kb.Escape)
 	p.Gone("Search tenants, users")
 

@@ -1,7 +1,7 @@
 import createClient from "openapi-fetch";
 import { operator, presence, signedInAgain, signedOut } from "../session";
 import { createStore } from "../store";
-import { forBrowser } from "./hints";
+import { forBrowser, labelAt, sentence } from "./hints";
 import type { components, paths } from "./schema";
 import { Submission } from "./submission";
 
@@ -24,7 +24,7 @@ export class ApiError extends Error {
     /** Seconds after which to try again. 0: not stated. */
     readonly retryAfter = 0,
   ) {
-    super(detail || title);
+    super([detail, ...faults.map((f) => sentence(labelAt(f.parameter ?? f.pointer ?? ""), f.detail))].join(" ").trim() || title);
   }
   /** Whether the same call may succeed later. */
   get passing(): boolean {
@@ -100,9 +100,9 @@ export async function problem(response: Response): Promise<ApiError> {
     const p = (await response.json()) as Schema<"Problem"> | Schema<"Reloaded">;
     if ("problems" in p) return new ApiError(response.status, "Invalid configuration", `The configuration was rejected: ${(p.problems ?? []).map((x) => x.message).join("; ")}`);
     const faults = (p.errors ?? []).map((f) => ({ ...f, detail: forBrowser(f.detail) }));
-    return new ApiError(response.status, p.title, p.detail && forBrowser(p.detail), faults, p.request_id ?? "", wait);
+    return new ApiError(response.status, forBrowser(p.title), p.detail && forBrowser(p.detail), faults, p.request_id ?? "", wait);
   } catch {
-    return new ApiError(response.status, `The gateway returned ${response.status} ${response.statusText}`, "", [], "", wait);
+    return new ApiError(response.status, "No valid response", `The gateway, or a proxy in front of it, has failed (${response.status}).`, [], "", wait);
   }
 }
 

@@ -2,13 +2,14 @@ import { useEffect, useState } from "preact/hooks";
 import { Dialog } from "../kit";
 
 const keys = [
-  ["/", "Search tenants, users, requests, IP addresses and routes"],
+  ["/", "Search tenants, users, requests, IP addresses, routes and services"],
+  ["u", "Go to the latest Undo"],
   ["?", "Show this help"],
   ["Esc", "Close the dialog or list"],
   ["Tab", "Go to the next link, button or field"],
 ] as const;
 
-/** Focuses the search box on "/" and opens the help on "?", unless the viewer is typing. */
+/** Focuses the search box on "/", focuses Undo on "u", and opens the help on "?", unless the viewer is typing. */
 export function Help({ find }: { find: () => void }) {
   const [open, setOpen] = useState(false);
   useEffect(() => {
@@ -19,6 +20,7 @@ export function Help({ find }: { find: () => void }) {
         e.preventDefault();
         find();
       } else if (e.key === "?") setOpen(true);
+      else if (e.key === "u") [...document.querySelectorAll<HTMLElement>(".toast .undo")].at(-1)?.focus();
     };
     addEventListener("keydown", pressed);
     return () => removeEventListener("keydown", pressed);

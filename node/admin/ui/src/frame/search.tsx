@@ -12,14 +12,17 @@ interface Hit {
   href: string;
 }
 
-const address = /^(\d{1,3}(\.\d{1,3}){3}|[0-9a-f]*:[0-9a-f:.]+)(\/\d{1,3})?$/i;
-const requestId = /^[\w.-]{8,128}$/;
+const address = /^(\d{1,3}(\.\d{1,3}){3}|(?=.*::|(.*:){7})[0-9a-f:.]+)(\/\d{1,3})?$/i;
+/** Clients may choose any such id (telemetry/requestid.go). */
+const requestId = /^[\w.:~+/=-]{1,128}$/;
 
-/** Finds tenants, users and operators by e-mail address, API keys, requests by id, addresses, routes and pages. */
+/** Finds tenants, users and operators by e-mail address, API keys, requests by id, addresses, routes, services and pages. */
 export function Search({ box }: { box: { current: HTMLInputElement | null } }) {
   const [text, setText] = useState("");
   const [hits, setHits] = useState<Hit[]>([]);
   const [searched, setSearched] = useState(""); // the text that all hits have arrived for
+  const [failed, setFailed] = useState<string[]>([]); // what could not be searched
+  const [entered, setEntered] = useState(false); // Enter waits for the hits of the text
   const [at, setAt] = useState(0);
   const [open, setOpen] = useState(false);
   const { route } = useLocation();
@@ -30,7 +33,6 @@ export function Search({ box }: { box: { current: HTMLInputElement | null } }) {
 
   useEffect(() => {
     const wanted = text.trim();
-    setAt(0);
     if (!wanted) {
       setHits([]);
       return;
@@ -40,8 +42,10 @@ export function Search({ box }: { box: { current: HTMLInputElement | null } }) {
       const show = (now: Hit[]) => {
         if (!abort.signal.aborted) setHits(now);
       };
-      void search(wanted, make.current, abort.signal, show).then(() => {
-        if (!abort.signal.aborted) setSearched(text);
+      void search(wanted, make.current, abort.signal, show).then((unsearched) => {
+        if (abort.signal.aborted) return;
+        setFailed(unsearched);
+        setSearched(text);
       });
     }, 150);
     return () => {
@@ -50,23 +54,41 @@ export function Search({ box }: { box: { current: HTMLInputElement | null } }) {
     };
   }, [text]);
 
+  const type = (now: string) => {
+    setText(now);
+    setSearched("");
+    setEntered(false);
+    setAt(0);
+  };
   const go = (hit: Hit | undefined) => {
+    setEntered(false);
     if (!hit) return;
-    setText("");
+    type("");
     setOpen(false);
-    box.current?.blur();
+    document.getElementById("main")?.focus({ preventScroll: true });
     route(hit.href);
   };
+  const complete = text === searched;
+  useEffect(() => {
+    if (entered && complete) go(hits[at]);
+  });
   const pressed = (e: KeyboardEvent) => {
     if (e.key === "ArrowDown" || e.key === "ArrowUp") {
       e.preventDefault();
       setAt((at + (e.key === "ArrowDown" ? 1 : hits.length - 1)) % Math.max(hits.length, 1));
-    } else if (e.key === "Enter") go(hits[at]);
-    else if (e.key === "Escape") {
-      setText("");
+    } else if (e.key === "Enter") {
+      if (at > 0) go(hits[at]); // chosen with the arrows
+      else setEntered(true);
+    } else if (e.key === "Escape") {
+      type("");
       box.current?.blur();
     }
   };
+  const leave = () => {
+    setOpen(false);
+    setEntered(false);
+  };
+  const unsearched = failed.length > 0 && ` Could not search ${failed.join(", ")}.`;
   const shown = open && hits.length > 0;
   return (
     <div class="search">
@@ -74,7 +96,7 @@ export function Search({ box }: { box: { current: HTMLInputElement | null } }) {
       <input ref={box} type="text" enterkeyhint="search" value={text} placeholder="Search tenant, email, key ID, request ID, IP or route" aria-label="Search"
         role="combobox" aria-expanded={shown} aria-controls={id} aria-autocomplete="list" aria-activedescendant={shown ? `${id}-${at}` : undefined}
         autocomplete="off" spellcheck={false}
-        onInput={(e) => setText(e.currentTarget.value)} onFocus={() => setOpen(true)} onBlur={() => setOpen(false)} onKeyDown={pressed} />
+        onInput={(e) => type(e.currentTarget.value)} onFocus={() => setOpen(true)} onBlur={leave} onKeyDown={pressed} />
       <kbd aria-hidden="true">/</kbd>
       <ul id={id} role="listbox" aria-label="Results" hidden={!shown}>
         {hits.map((h, i) => (
@@ -83,9 +105,10 @@ export function Search({ box }: { box: { current: HTMLInputElement | null } }) {
             <span>{h.text}</span> <small>{h.kind}</small>
           </li>
         ))}
+        {complete && unsearched && <li role="option" aria-selected={false} aria-disabled><small>{unsearched}</small></li>}
       </ul>
-      {open && text && text === searched && hits.length === 0 && (
-        <p role="status">No results.{text.includes("@") && " Search by email finds only users who are logged in."}</p>
+      {open && text && complete && hits.length === 0 && (
+        <p role="status">No results.{unsearched}{text.includes("@") && " Search by email finds only users who are logged in."}</p>
       )}
     </div>
   );
@@ -93,17 +116,22 @@ export function Search({ box }: { box: { current: HTMLInputElement | null } }) {
 
 type Href = ReturnType<typeof useHref>;
 
-/** Shows hits as they arrive. Keys come first, because the other searches and their links put the text into URLs. */
-async function search(text: string, href: Href, signal: AbortSignal, show: (hits: Hit[]) => void) {
+/**
+ * Shows hits as they arrive, and returns what could not be searched. Keys come first, because the other searches and
+ * their links put the text into URLs.
+ */
+async function search(text: string, href: Href, signal: AbortSignal, show: (hits: Hit[]) => void): Promise<string[]> {
   const guessed = guesses(text, href);
   show(guessed.filter((hit) => hit.kind === "page"));
   const asKey = await keys(text, href, signal);
   if (asKey.length > 0) {
     show(asKey);
-    return;
+    return [];
   }
   show(guessed);
-  show([...await found(text, href, signal), ...guessed]);
+  const results = await Promise.allSettled(Object.values(sources).map((find) => find(text, href, signal)));
+  show([...results.flatMap((r) => (r.status === "fulfilled" ? r.value : [])), ...guessed]);
+  return Object.keys(sources).filter((_, i) => results[i]?.status === "rejected");
 }
 
 /** The key with this secret or id, and its requests. Of a revoked key, only the requests are left. */
@@ -123,8 +151,6 @@ function guesses(text: string, href: Href): Hit[] {
   if (address.test(text)) {
     hits.push({ kind: "security events", text, href: href("/security", undefined, { address: text }) });
     hits.push({ kind: "requests", text, href: href("/requests", undefined, { address: text }) });
-  } else if (requestId.test(text) && /\d/.test(text)) {
-    hits.push({ kind: "request", text, href: href("/requests", text) });
   }
   const low = text.toLowerCase();
   for (const p of pages) {
@@ -132,14 +158,12 @@ function guesses(text: string, href: Href): Hit[] {
     if (p.title.toLowerCase().startsWith(low)) hits.push({ kind: "page", text: p.title, href: href(p.path) });
     else if (word) hits.push({ kind: "page", text: `${p.title}: ${word}`, href: href(p.path) });
   }
+  if (requestId.test(text) && !address.test(text)) hits.push({ kind: "look up as request ID", text, href: href("/requests", text) });
   return hits;
 }
 
-/** Tenants, users, operators and routes whose name has the text. */
-async function found(text: string, href: Href, signal: AbortSignal): Promise<Hit[]> {
-  const results = await Promise.allSettled([tenants, users, operators, routes].map((find) => find(text, href, signal)));
-  return results.flatMap((r) => (r.status === "fulfilled" ? r.value : []));
-}
+/** Each finds the things whose name has the text. */
+const sources = { tenants, users, operators, routes, services };
 
 /** Adds a link to the whole list if there are more matches than hits. */
 function withRest(hits: Hit[], matches: number, plural: string, href: string): Hit[] {
@@ -176,4 +200,11 @@ async function routes(q: string, href: Href, signal: AbortSignal): Promise<Hit[]
   const match = items.filter((r) => `${r.name} ${r.host ?? ""}${r.path}`.toLowerCase().includes(q.toLowerCase()));
   const hits = match.slice(0, 5).map((r) => ({ kind: "route", text: r.name, href: href("/routes", r.name) }));
   return withRest(hits, match.length, "routes", href("/routes"));
+}
+
+async function services(q: string, href: Href, signal: AbortSignal): Promise<Hit[]> {
+  const { items } = await ok(api.GET("/api/v1/services", { signal }));
+  const match = items.filter((s) => s.name.toLowerCase().includes(q.toLowerCase()));
+  const hits = match.slice(0, 5).map((s) => ({ kind: "service", text: s.name, href: href("/routes", undefined, { service: s.name }) }));
+  return withRest(hits, match.length, "services", href("/routes"));
 }

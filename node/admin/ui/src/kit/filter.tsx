@@ -35,10 +35,10 @@ export function searchText(text: string): string {
   return withoutSecret(text.trim(), keyPrefix.get());
 }
 
-/** A text filter whose value is in the address. */
-export function Find({ name, label }: FindProps) {
+/** A text filter whose value is in the address. complete turns what people type into that value. */
+export function Find({ name, label, complete = (text) => text }: FindProps & { complete?: (text: string) => string }) {
   const [query, setQuery] = useQuery();
-  return <TextFilter label={label} value={query[name] ?? ""} clean={searchText} onChange={(value) => setQuery({ [name]: value })} />;
+  return <TextFilter label={label} value={query[name] ?? ""} clean={(text) => complete(searchText(text))} onChange={(value) => setQuery({ [name]: value })} />;
 }
 
 interface TextFilterProps {
@@ -55,6 +55,8 @@ export function TextFilter({ label, value, clean, onChange }: TextFilterProps) {
   const id = useId();
   const timer = useRef<ReturnType<typeof setTimeout>>(undefined);
   const applied = useRef(value);
+  const apply = useRef(onChange); // the address may change during the wait, as by another filter
+  apply.current = onChange;
   useEffect(() => {
     // Only a change from outside replaces the text. Without its beginning, the rest of a key would not be recognised.
     if (value !== applied.current) setText(value);
@@ -66,7 +68,7 @@ export function TextFilter({ label, value, clean, onChange }: TextFilterProps) {
     clearTimeout(timer.current);
     timer.current = setTimeout(() => {
       applied.current = clean(now);
-      onChange(applied.current);
+      apply.current(applied.current);
     }, 250);
   };
   return (

@@ -1,6 +1,7 @@
 import { createContext, type ComponentChildren } from "preact";
 import { useContext, useEffect, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { ApiError, type Fault } from "../api/client";
+import { sentence } from "../api/hints";
 import { Failure } from "./load";
 import { whole } from "./numbers";
 import { useSubmit } from "./toast";
@@ -48,7 +49,10 @@ export function Form({ submit, onSubmit, existing, onInput, onCancel, look = "ma
   const shown = (fault: Fault) => [...claimed.current].some(([pointer, n]) => n > 0 && concerns(fault, pointer));
 
   useEffect(() => {
-    if (error) form.current?.querySelector<HTMLElement>("[aria-invalid=true]")?.focus();
+    if (!error) return;
+    // The button has lost the focus while it was disabled.
+    const lost = form.current?.contains(document.activeElement) ? null : form.current?.querySelector<HTMLElement>("[type=submit]");
+    (form.current?.querySelector<HTMLElement>("[aria-invalid=true]") ?? lost)?.focus();
   }, [error]);
 
   const send = async (event: Event) => {
@@ -155,10 +159,4 @@ export function Field({ label, name, pointer = `#/${name}`, help, type = "text",
       </div>
     </div>
   );
-}
-
-/** Makes a sentence that names the field. Most details of faults have no subject: "is not one of …". */
-function sentence(label: string, detail: string): string {
-  const verb = /^(is|has|must|needs|does|cannot|may)\b/i.test(detail);
-  return (verb ? `“${label}” ${detail.charAt(0).toLowerCase()}${detail.slice(1)}` : `${label}: ${detail}`).replace(/\.?$/, ".");
 }

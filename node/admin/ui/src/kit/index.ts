@@ -9,7 +9,7 @@ export { Few, Rest } from "./few";
 export { Choice, Filters, Find, searchText, TextFilter } from "./filter";
 export { Field, Form } from "./form";
 export { Icon, type IconName } from "./icon";
-export { Failure, follow, Loaded, Skeleton, useLoad, type Load } from "./load";
+export { Failure, follow, Loaded, Missing, Skeleton, useLoad, type Load } from "./load";
 export { capital, Name } from "./name";
 export { bytes, duration, exact, percent, perSecond, short, whole } from "./numbers";
 export { Panel, Swatch } from "./panel";

@@ -2,6 +2,7 @@ import type { ComponentChildren } from "preact";
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
 import { ApiError } from "../api/client";
 import { changes } from "../api/submission";
+import { Badge } from "./badge";
 import { Icon } from "./icon";
 
 /** For every: how often a page loads an object that somebody else may change. */
@@ -95,6 +96,11 @@ export function Loaded<T>({ of, lines = 3, children }: LoadedProps<T>) {
   );
 }
 
+/** Says which nodes' part the data lack. */
+export function Missing({ nodes = [] }: { nodes?: readonly string[] | undefined }) {
+  return nodes.length > 0 ? <p><Badge state="warn">Incomplete</Badge> {nodes.join(", ")} did not respond.</p> : null;
+}
+
 export function Skeleton({ lines }: { lines: number }) {
   return (
     <div class="skeleton" role="status" aria-label="Loading">
@@ -110,13 +116,11 @@ export function Skeleton({ lines }: { lines: number }) {
 export function Failure({ error, retry, stale = false }: { error: Error; retry?: () => void; stale?: boolean }) {
   if (stale && error instanceof ApiError && error.status === 0) return null;
   const title = error instanceof ApiError ? error.title : "Something went wrong";
-  const faults = error instanceof ApiError ? error.faults : [];
   return (
     <div class="failure" role="alert">
       <Icon name="warning" />
       <div>
         <strong>{title}.</strong> {error.message !== title && error.message}
-        {faults.length > 0 && <ul>{faults.map((f) => <li key={f.detail}>{(f.parameter ?? f.pointer ?? "").replace(/^#\/?/, "").replaceAll(/[/_]/g, " ")}: {f.detail}</li>)}</ul>}
         {stale && <> The data shown may be out of date.</>}
         {error instanceof ApiError && error.requestId && <small> Request ID: {error.requestId}</small>}
       </div>

@@ -91,5 +91,5 @@ function Undo({ run, onDone }: { run: () => unknown; onDone: () => void }) {
     setBusy(true);
     void submit(run).then(onDone, toastError).finally(() => setBusy(false));
   };
-  return <button type="button" disabled={busy} aria-busy={busy} onClick={undo}>Undo</button>;
+  return <button type="button" class="undo" disabled={busy} aria-busy={busy} onClick={undo}>Undo</button>;
 }

@@ -1,6 +1,6 @@
 import { startOf, useHref, useQuery, useRange } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import { Badge, Choice, Empty, Filters, Find, Name, Table, Time, useLoad, type Column } from "../../kit";
+import { Badge, Choice, Empty, Filters, Find, Icon, Name, Table, Time, useLoad, type Column } from "../../kit";
 import { Person, usePeople } from "../operators/person";
 import { Target, tenantOf } from "../security/target";
 import { TenantName } from "../tenants/name";
@@ -12,7 +12,7 @@ type Entry = Schema<"AuditEntry">;
 
 /** Who changed what, when and why. */
 export function Audit() {
-  const [{ operator = "", kind = "", id = "" }, setQuery] = useQuery();
+  const [{ operator = "", kind = "", id = "", q = "" }, setQuery] = useQuery();
   const href = useHref();
   const range = useRange();
   const people = new Map([...(operator ? [[operator, operator] as const] : []), ...usePeople()]);
@@ -32,7 +32,7 @@ export function Audit() {
     {
       title: "Action",
       cell: (e) => <Deed of={e} />,
-      text: (e) => [`${deed(e, Boolean(e.id))} ${e.id ?? ""}`.trim(), e.status >= 400 && `rejected with ${e.status}`, e.reason].filter(Boolean).join("; "),
+      text: (e) => [`${deed(e, Boolean(e.id))} ${e.id ?? ""}`.trim(), e.status >= 400 && `${e.status >= 500 ? "failed" : "rejected"} with ${e.status}`, e.reason].filter(Boolean).join("; "),
     },
     { title: "Changes", cell: (e) => <Changes of={e} />, text: (e) => changes(e.before, e.after, e.reason).map((c) => `${c.label}: ${c.before} → ${c.after}`).join("; ") },
   ];
@@ -42,21 +42,33 @@ export function Audit() {
       <Filters>
         <Choice name="kind" label="Type" options={[["", "All"], ...kindOptions([...kinds.data?.items ?? [], ...(kind ? [kind] : [])])]} />
         <Choice name="operator" label="Operator" options={[["", "All"], ...people]} />
-        <Find name="id" label="ID or name" />
+        <Find name="q" label="ID or name" />
       </Filters>
-      <Table name="audit" columns={columns} id={(e) => String(e.n)} deps={[operator, kind, id, range.chosen, range.since, range.until]} every={15_000}
+      {id && (
+        <div class="chips" role="group" aria-label="More filters">
+          <button type="button" aria-label={`Remove filter ID ${id}`} onClick={() => setQuery({ id: undefined }, "push")}>
+            <small>ID</small> <span>{id}</span> <Icon name="close" />
+          </button>
+        </div>
+      )}
+      <Table name="audit" columns={columns} id={(e) => String(e.n)} deps={[operator, kind, id, q, range.chosen, range.since, range.until]}
+        every={q ? 0 : 15_000} // no index serves a search for a part
+        more={[
+          ["Operator name", (e) => people.get(e.operator) ?? e.operator], ["Role", (e) => e.role], ["IP address", (e) => e.address],
+          ["Type", (e) => e.kind], ["ID", (e) => e.id], ["Status", (e) => e.status], ["Reason", (e) => e.reason], ["Request ID", (e) => e.request_id],
+        ]}
         load={({ limit, after }, signal) => ok(api.GET("/api/v1/audit", {
           params: {
             query: {
-              limit, ...(after && { after }), ...(operator && { operator }), ...(kind && { kind }), ...(id && { id }),
+              limit, ...(after && { after }), ...(operator && { operator }), ...(kind && { kind }), ...(id && { id }), ...(q && { q }),
               ...(range.chosen && { since: new Date(startOf(range)).toISOString() }), ...(range.until && { until: new Date(range.until).toISOString() }),
             },
           },
           signal,
         }))}
-        empty={operator || kind || id || range.chosen ? (
+        empty={operator || kind || id || q || range.chosen ? (
           <Empty title={`No matching entries${range.chosen ? ` ${range.within}` : ""}`}>
-            <p><button type="button" onClick={() => setQuery({ operator: undefined, kind: undefined, id: undefined, range: undefined, since: undefined, until: undefined })}>Clear filters</button></p>
+            <p><button type="button" onClick={() => setQuery({ operator: undefined, kind: undefined, id: undefined, q: undefined, range: undefined, since: undefined, until: undefined })}>Clear filters</button></p>
           </Empty>
         ) : <Empty title="No changes yet"><p>Changes made in the UI, the command line or the API appear here.</p></Empty>} />
     </div>

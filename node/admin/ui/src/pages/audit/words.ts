@@ -43,6 +43,7 @@ const deeds: Record<string, string> = {
   "POST operator-sessions:end": "End the sessions of",
   "DELETE sessions/{id}": "End session",
   "DELETE operator-sessions/{id}": "End session",
+  "POST waf:test": "Test the firewall with",
   "POST bypasses": "Start bypass",
   "DELETE bypasses/{id}": "End bypass",
   "POST drains": "Drain",
@@ -63,8 +64,9 @@ type Operation = Pick<Schema<"AuditEntry">, "action" | "kind" | "before" | "afte
 /** Describes an operation: Suspend tenant, Delete ban. named says whether the name of its object follows. */
 export function deed({ action, kind = "", before, after }: Operation, named: boolean): string {
   const known = deeds[action.replace("/api/v1/", "")];
-  if (known) return named ? known : known.replace(/ (of|for)$/, "");
+  if (known) return named ? known : known.replace(/ (of|for|with)$/, "");
   const [method = "", path = ""] = action.split(" ");
+  if (path.endsWith("/allow")) return kind === "request" ? "Exclude the firewall rules that match request" : "Create firewall exclusion";
   if (path.endsWith("tenants:change") && (before ?? after)) return `${after ? "Set" : "Delete"} ${nounOf(kind)}`;
   const own = /:([a-z_-]+)$/.exec(path)?.[1] ?? /\}\/([a-z-]+)$/.exec(path)?.[1];
   const thing = nounOf(kind || (path.split("/")[3] ?? "").replace(/:.*/, ""));

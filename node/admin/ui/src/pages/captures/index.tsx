@@ -1,18 +1,21 @@
 import { useState } from "preact/hooks";
 import { useHref, useQuery, useRange, type PageProps } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import { Action, Badge, Empty, Filters, Find, Loaded, Name, percent, Table, Time, toast, useLoad } from "../../kit";
+import { Action, Badge, Empty, Filters, Find, Loaded, Missing, Name, percent, Table, Time, toast, useLoad } from "../../kit";
 import { may } from "../../session";
 import { Person } from "../operators/person";
+import { typedConditions } from "../requests/conditions";
 import { stateOf } from "../requests/line";
+import { Repeated } from "../requests/repeated";
 import { Scope } from "../security/scope";
 import { TenantName } from "../tenants/name";
-import { Exchange, fetchPayloads, type Payload } from "./payload";
+import { Exchange, fetchPayload, fetchPayloads, type Payload } from "./payload";
 import { StartCapture, stopCapture } from "./start";
 
 /** The captures in force and what they have logged, or the payload of one request. */
 export function Captures({ id }: PageProps) {
-  return <div class="requests">{id ? <One id={id} /> : <All />}</div>;
+  const [{ at }] = useQuery();
+  return <div class="requests">{id ? <One key={at} id={id} at={at} /> : <All />}</div>;
 }
 
 function All() {
@@ -60,27 +63,22 @@ function Running({ of: c, onEnded }: { of: Schema<"Capture">; onEnded: () => voi
 }
 
 function Payloads({ live }: { live: boolean }) {
-  const [{ tenant, status, q: grep }] = useQuery();
+  const [query] = useQuery();
   const { since, until, within } = useRange();
   const href = useHref();
-  const [missing, setMissing] = useState<readonly string[]>([]);
-  const filters = { tenant, status, grep, since, until };
+  const filters = { tenant: query.tenant, ...typedConditions(query), since, until };
   return (
     <>
       <Filters><Find name="tenant" label="Tenant" /><Find name="status" label="Status" /><Find name="q" label="Contains" /></Filters>
-      <Missing nodes={missing} />
-      <Table<Payload> name="payloads" limit={25} deps={Object.values(filters)} every={live ? 5000 : 0} id={(p) => `${p.request_id} ${p.time}`}
-        load={async ({ limit, after }, signal) => {
-          const page = await fetchPayloads({ ...filters, limit, after }, signal);
-          setMissing(page.missing);
-          return page;
-        }}
+      <Table<Payload> name="payloads" limit={25} deps={[JSON.stringify(filters)]} every={live ? 5000 : 0} id={(p) => `${p.request_id} ${p.time}`}
+        load={({ limit, after }, signal) => fetchPayloads({ ...filters, limit, after }, signal)}
+        more={[["Request ID", (p) => p.request_id], ["Route", (p) => p.route]]}
         empty={<Empty title="No payloads"><p>Nothing that matches was captured {within}. A capture logs only requests after its start.</p></Empty>}
         columns={[
           { title: "Time", cell: (p) => <Time at={p.time} />, text: (p) => p.time },
           { title: "Status", cell: (p) => <Badge state={stateOf(p.status)}>{p.status}</Badge>, text: (p) => p.status },
           { title: "Request", text: (p) => `${p.method} ${p.path}`,
-            cell: (p) => <a href={href("/captures", p.request_id)}><span class="method">{p.method}</span> <span class="path">{p.path}</span></a> },
+            cell: (p) => <a href={href("/captures", p.request_id, { ...query, at: p.time })}><span class="method">{p.method}</span> <span class="path">{p.path}</span></a> },
           { title: "Tenant", cell: (p) => p.tenant && <TenantName id={p.tenant} />, text: (p) => p.tenant, minor: true },
           { title: "Capture", cell: (p) => <Name>{p.rule}</Name>, text: (p) => p.rule, minor: true },
         ]} />
@@ -88,27 +86,24 @@ function Payloads({ live }: { live: boolean }) {
   );
 }
 
-function Missing({ nodes }: { nodes: readonly string[] }) {
-  if (nodes.length === 0) return null;
-  return <p><Badge state="warn">Incomplete</Badge> {nodes.join(", ")} did not respond.</p>;
-}
-
-function One({ id }: { id: string }) {
+function One({ id, at }: { id: string; at: string | undefined }) {
+  const [query] = useQuery();
   const href = useHref();
-  const found = useLoad((signal) => fetchPayloads({ request_id: id, limit: 1 }, signal), [id]);
+  const found = useLoad((signal) => fetchPayload(id, at, signal), [id, at]);
   return (
     <>
-      <p class="back"><a href={href("/captures")}>Captures</a></p>
+      <p class="back"><a href={href("/captures", undefined, { ...query, at: undefined })}>Captures</a></p>
       <Loaded of={found} lines={10}>
         {({ items: [p], missing }) => !p ? (
-          <Empty title="No payload"><p>This request was not captured, or its payload has been deleted.</p><Missing nodes={missing} /></Empty>
+          <Empty title="No payload">{missing.length > 0 ? <Missing nodes={missing} /> : <p>This request was not captured, or its payload has been deleted.</p>}</Empty>
         ) : (
           <>
             <h1><span class="method">{p.method}</span> {p.path}</h1>
             <p>
               <Badge state={stateOf(p.status)}>{p.status}</Badge> · <Time at={p.time} />{p.tenant && <> · <TenantName id={p.tenant} /></>}
-              {" "}· <a href={href("/requests", id)}>Explain this request</a>
+              {" "}· <a href={href("/requests", id, { at: p.time })}>Explain this request</a>
             </p>
+            <Repeated of={p} page="/captures" />
             <Exchange of={p} />
           </>
         )}

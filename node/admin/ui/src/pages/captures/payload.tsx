@@ -30,6 +30,12 @@ export async function fetchPayloads(conditions: Record<string, string | number |
   return { items: items as unknown as Payload[], next, missing };
 }
 
+/** The payload of the request with this id and time, or without a time the latest with this id. */
+export function fetchPayload(id: string, time: string | undefined, signal: AbortSignal) {
+  const until = time && new Date(Date.parse(time) + 1).toISOString();
+  return fetchPayloads({ request_id: id, since: time, until, limit: 1 }, signal);
+}
+
 /** The captured request beside its response. Both are shown as the text that was logged. */
 export function Exchange({ of }: { of: Payload }) {
   return <div class="captures-exchange"><Message of={of} side="request" /><Message of={of} side="response" /></div>;

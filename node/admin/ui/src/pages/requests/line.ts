@@ -59,6 +59,14 @@ export function endingOf(line: Line): { state: State; words: string } {
 /** Explains responses of sluice itself. Other origins are shown as they are. */
 const origins: Record<string, string> = {
   cors: "preflight",
+  client: "client left before the response",
+  "client-timeout": "client was too slow",
+  denied: "denied by the authorizer",
+  internal: "internal error",
+  loop: "forwarding loop",
+  "media-type": "unsupported media type",
+  "no-operation": "no matching endpoint",
+  "not-inspected": "firewall could not inspect it",
   blocked: "rejected by a security rule",
   "quota-exceeded": "rate limit exceeded",
   "quota-unknown": "quota could not be checked",

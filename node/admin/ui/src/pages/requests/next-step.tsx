@@ -66,7 +66,7 @@ function Attack({ line, blocked }: { line: Line; blocked: boolean }) {
         {may("admin") && <button type="button" class="main" onClick={() => setDialog("exclude")}>Exclude rules…</button>}
         {may("operator") && <button type="button" onClick={() => setDialog("ban")}>Ban caller…</button>}
       </Offer>
-      {dialog === "exclude" && <FalseAlarm id={line.request_id} tenant={line.tenant} onClose={close} />}
+      {dialog === "exclude" && <FalseAlarm id={line.request_id} time={line.time} tenant={line.tenant} onClose={close} />}
       {dialog === "ban" && <BanCaller line={line} onClose={close} />}
     </>
   );

@@ -1,27 +1,29 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { useHref } from "../../address";
+import { useHref, useQuery } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { Badge, bytes, capital, Copy, duration, exact, Loaded, Meter, Time, useLoad } from "../../kit";
 import { may } from "../../session";
-import { Exchange, fetchPayloads } from "../captures/payload";
+import { Exchange, fetchPayload } from "../captures/payload";
 import { Exclude } from "../security/exclude";
 import { useRuleWords } from "../security/rulewords";
 import { TenantNameAndId } from "../tenants/name";
 import { endingOf, type Line, stateOf } from "./line";
 import { BanCaller, NextStep } from "./next-step";
+import { Repeated } from "./repeated";
 import { tierSourceWords } from "../tenants/tier";
 
 type Explanation = Schema<"Explanation">;
 type Firewall = NonNullable<Explanation["firewall"]>;
 
-/** One request, with the steps that led to its response. */
-export function One({ id }: { id: string }) {
-  const request = useLoad((signal) => ok(api.GET("/api/v1/requests/{id}", { params: { path: { id } }, signal })), [id]);
+/** One request, with the steps that led to its response. at is its time, because clients can repeat an id. */
+export function One({ id, at }: { id: string; at: string | undefined }) {
+  const [query] = useQuery();
+  const request = useLoad((signal) => ok(api.GET("/api/v1/requests/{id}", { params: { path: { id }, query: { time: at } }, signal })), [id, at]);
   const href = useHref();
   return (
     <>
-      <p class="back"><a href={href("/requests")}>Requests</a></p>
+      <p class="back"><a href={href("/requests", undefined, { ...query, at: undefined })}>Requests</a></p>
       <Loaded of={request} lines={10}>{(x) => <Told x={x} line={x.request as unknown as Line} />}</Loaded>
     </>
   );
@@ -40,6 +42,7 @@ function Told({ x, line }: { x: Explanation; line: Line }) {
         <Badge state={ending.state}>{line.status}</Badge> {capital(ending.words)}
         <small><Time at={line.time} /> · {duration(line.duration_ms)}{line.error && ` · ${line.error}`}</small>
       </p>
+      <Repeated of={line} page="/requests" />
       <NextStep x={x} line={line} />
       {x.notes?.map((n) => <p key={n}><Badge state="warn">Note</Badge> {capital(n)}</p>)}
       <ol class="steps">
@@ -95,8 +98,7 @@ function Told({ x, line }: { x: Explanation; line: Line }) {
 
 /** The request's payload, if a capture has logged it. Few are, so a search that fails is left to the page Captures. */
 function Captured({ line: { request_id, time } }: { line: Line }) {
-  const found = useLoad((signal) => fetchPayloads({ request_id, limit: 10 }, signal), [request_id]);
-  const payload = found.data?.items.find((p) => p.time === time); // clients can repeat an id
+  const payload = useLoad((signal) => fetchPayload(request_id, time, signal), [request_id, time]).data?.items[0];
   return payload ? <Exchange of={payload} /> : null;
 }
 

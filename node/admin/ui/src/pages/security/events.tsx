@@ -1,12 +1,13 @@
-import { useHref, useQuery, useRange } from "../../address";
+import { useHref, useQuery, useRange, type Href } from "../../address";
 import { api, ok } from "../../api/client";
 import { Badge, Choice, Empty, Filters, Find, Table, Time, type Column, type State } from "../../kit";
+import { typedConditions } from "../requests/conditions";
 import { TenantNameAndId } from "../tenants/name";
 import { OperatorChange, operatorChangeText } from "./operator-change";
 import { Target } from "./target";
 
 /** A line of the security log. */
-interface Event {
+export interface Event {
   time: string;
   kind: string;
   request_id?: string;
@@ -22,24 +23,51 @@ interface Event {
   details?: string;
   path?: string;
   method?: string;
-  node?: string;
+  route?: string;
+  until?: string;
 }
 
 const kinds = [
-  ["", "All but changes"], ["ban", "Banned requests"], ["ban_made", "Bans created"], ["ban_over", "Bans ended"], ["detector", "Detector findings"],
+  ["", "All but changes"], ["ban", "Banned requests"], ["ban_made", "Bans and exceptions created"], ["ban_over", "Bans and exceptions ended"], ["detector", "Detector findings"],
   ["waf", "Firewall detections"], ["waf_response", "Leaks in responses"], ["validation", "Failed validation"], ["connection", "Connections"],
   ["audit", "Operators' changes"],
 ] as const;
 
 /** The kinds of events in words. */
-export const eventWords: Record<string, string> = {
+const eventWords: Record<string, string> = {
   ban: "Banned request", ban_made: "Ban created", ban_over: "Ban ended", detector: "Detector", waf: "Attack", waf_response: "Leak", validation: "Failed validation", connection: "Connection",
 };
+
+/** What has happened: Attack, Ban exception created. */
+export function titleOf({ kind, action }: Event): string {
+  const words = eventWords[kind] ?? kind;
+  return action === "allow" ? words.replace("Ban", "Ban exception") : words;
+}
+
+const outcomes: Record<string, string> = {
+  block: "rejected", refuse: "rejected", challenge: "rejected", tarpit: "delayed", detect: "not blocked", report: "not rejected",
+};
+
+/** What the gateway did about it. */
+export function outcomeOf({ kind, action = "" }: Event): string {
+  if (kind === "ban_made" || kind === "ban_over") return "";
+  if (kind === "detector") return onlyObserved(action) ? "not banned" : "banned";
+  return action === "block" && kind.startsWith("waf") ? "blocked" : outcomes[action] ?? action;
+}
+
+function onlyObserved(action: string): boolean {
+  return ["detect", "report", "observe"].includes(action) || action.startsWith("would_");
+}
+
+/** The page of an event's request. Only the detector's events have another time than their requests. */
+export function requestOf(e: Event, href: Href): string {
+  return href("/requests", e.request_id, { at: e.kind === "detector" ? undefined : e.time });
+}
 
 function state(e: Event): State {
   if (e.kind === "ban_over") return "idle";
   if (e.action === "allow") return "good";
-  return e.action === "detect" || e.action === "observe" || e.action?.startsWith("would_") ? "warn" : "bad";
+  return onlyObserved(e.action ?? "") ? "warn" : "bad";
 }
 
 function details(e: Event): string {
@@ -47,6 +75,16 @@ function details(e: Event): string {
 }
 
 const time: Column<Event> = { title: "Time", cell: (e) => <Time at={e.time} />, text: (e) => e.time };
+
+const moreOfEvents: [string, (e: Event) => string | number | undefined][] = [
+  ["Outcome", outcomeOf], ["Action", (e) => e.action], ["Status", (e) => e.status], ["Method", (e) => e.method], ["Path", (e) => e.path],
+  ["Route", (e) => e.route], ["Rule", (e) => e.rule], ["Target", (e) => e.target], ["By", (e) => e.by], ["Ends", (e) => e.until],
+];
+
+const moreOfChanges: typeof moreOfEvents = [
+  ["Operator", (e) => e.by], ["Target", (e) => e.target], ["Status", (e) => e.status], ["Settings afterwards", (e) => e.details],
+  ["Request ID", (e) => e.request_id],
+];
 
 const changeColumns: Column<Event>[] = [
   time,
@@ -82,28 +120,29 @@ export function Events() {
         </p>
       )}
       <Table<Event> key={event} name="events" deps={[event, address, tenant, q, range.since, range.until]} every={10_000} prefix="e."
-        id={(e) => `${e.time} ${e.request_id ?? ""} ${e.kind} ${e.target ?? ""} ${e.client_ip ?? ""}`}
+        id={(e) => `${e.time} ${e.request_id ?? ""} ${e.kind} ${e.action ?? ""} ${e.target ?? ""} ${e.client_ip ?? ""}`}
         load={async ({ limit, after }, signal) => {
           const page = await ok(api.GET("/api/v1/logs/{log}", {
             params: {
               path: { log: "security" },
               query: {
-                scope: "cluster", limit, since: range.since, ...(after && { after }), ...(range.until && { until: range.until }),
-                ...(event ? { kind: event } : { audit: false }), ...(address && { address }), ...(tenant && { tenant }), ...(q && { grep: q }),
+                scope: "cluster", copies: false, limit, since: range.since, ...(after && { after }), ...(range.until && { until: range.until }),
+                ...(event ? { kind: event } : { audit: false }), ...(address && { address }), ...(tenant && { tenant }), ...typedConditions({ q: q ?? "" }),
               },
             },
             signal,
           }));
-          return { items: page.items as unknown as Event[], next: page.next };
+          return { items: page.items as unknown as Event[], next: page.next, missing: page.missing };
         }}
         empty={<Empty title="No events"><p>No matching events {range.within}.</p></Empty>}
+        more={event === "audit" ? moreOfChanges : moreOfEvents}
         columns={event === "audit" ? changeColumns : [
-          time,
-          { title: "Event", cell: (e) => <Badge state={state(e)}>{eventWords[e.kind] ?? e.kind}</Badge>, text: (e) => e.kind },
+          { ...time, cell: (e) => (e.request_id ? <a href={requestOf(e, href)}><Time at={e.time} /></a> : <Time at={e.time} />) },
+          { title: "Event", cell: (e) => <><Badge state={state(e)}>{titleOf(e)}</Badge><small class="below">{outcomeOf(e)}</small></>, text: (e) => e.kind },
           { title: "Caller", cell: (e) => e.client_ip ? <a class="address" href={href("/security", undefined, { address: e.client_ip })}>{e.client_ip}</a> : <Target of={e.target ?? ""} />, text: (e) => e.client_ip ?? e.target },
           { title: "Tenant", cell: (e) => e.tenant && <TenantNameAndId id={e.tenant} />, text: (e) => e.tenant, minor: true },
           { title: "Details", cell: (e) => <span class="event-details">{details(e)}</span>, text: (e) => e.reason },
-          { title: "Request", cell: (e) => e.request_id && <a href={href("/requests", e.request_id)}>{e.method} {e.path}</a>, text: (e) => e.request_id, minor: true },
+          { title: "Request", cell: (e) => e.request_id && <a href={requestOf(e, href)}>{e.method} {e.path}</a>, text: (e) => e.request_id, minor: true },
         ]} />
     </>
   );

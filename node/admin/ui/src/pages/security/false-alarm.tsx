@@ -13,16 +13,16 @@ type Trial = Schema<"FalseAlarm">;
  * Excludes the rules that took a request for an attack. It first shows the exclusions, whether the same request
  * passes with them, and what else would have passed.
  */
-export function FalseAlarm({ id, tenant, onClose }: { id: string; tenant: string | undefined; onClose: () => void }) {
+export function FalseAlarm({ id, time, tenant, onClose }: { id: string; time: string; tenant: string | undefined; onClose: () => void }) {
   const [tenantOnly, setTenantOnly] = useState(false);
   const name = useTenantName(tenant ?? "");
   const path = "/api/v1/requests/{id}/allow";
   const trial = useLoad(
-    (signal) => ok(api.POST(path, { params: { path: { id }, query: { dry_run: true } }, body: { tenant_only: tenantOnly }, signal })),
-    [id, tenantOnly],
+    (signal) => ok(api.POST(path, { params: { path: { id }, query: { time, dry_run: true } }, body: { tenant_only: tenantOnly }, signal })),
+    [id, time, tenantOnly],
   );
   const save = async (v: Record<string, string>) => {
-    const { exclusions } = await ok(api.POST(path, { params: { path: { id } }, body: { tenant_only: tenantOnly, reason: v.reason ?? "" } }));
+    const { exclusions } = await ok(api.POST(path, { params: { path: { id }, query: { time } }, body: { tenant_only: tenantOnly, reason: v.reason ?? "" } }));
     changed();
     toast("Rules excluded", async () => {
       for (const { name } of exclusions) await api.DELETE("/api/v1/security-rules/{name}", { params: { path: { name } } });
@@ -99,7 +99,7 @@ function Others({ others, onLeave }: { others: Trial["others"]; onLeave: () => v
       </p>
       {latest.map((r) => (
         <div key={r.request_id}>
-          <small><a href={href("/requests", r.request_id)} onClick={onLeave}>{r.path}</a> from {r.tenant ? <TenantName id={r.tenant} /> : r.client_ip}, <Time at={r.time} /></small>
+          <small><a href={href("/requests", r.request_id, { at: r.time })} onClick={onLeave}>{r.path}</a> from {r.tenant ? <TenantName id={r.tenant} /> : r.client_ip}, <Time at={r.time} /></small>
         </div>
       ))}
       <Rest shown={latest.length} total={requests}>

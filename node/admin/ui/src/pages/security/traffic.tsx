@@ -50,6 +50,9 @@ export function Traffic() {
             {data.total.requests === 0 ? <Nothing filtered={key !== "{}"} /> : (
               <>
                 {kind === "hostile" && count(data.total, kind) === 0 && <p class="none">No suspicious requests {range.within}.</p>}
+                {(kind === "hostile" || kind === "attack") && data.total.passed > 0 && (
+                  <p class="none">{exact(data.total.passed)} of these reached your services, because the firewall only detected them.</p>
+                )}
                 {kind === "invalid" && <p class="none">This includes your services' own 4xx responses, such as 404, which are rarely attacks.</p>}
                 <StandOut counts={data} kind={kind} onBan={() => banNetworks(data)} />
                 <Over counts={data} kind={kind} />

@@ -1,12 +1,13 @@
 import type { ComponentChildren } from "preact";
 import { useHref, useRange } from "../../address";
 import { api, ok } from "../../api/client";
-import { Badge, duration, Loaded, Time, useLoad, type State } from "../../kit";
+import { Badge, duration, follow, Loaded, Missing, Time, useLoad } from "../../kit";
 import { Changes as Differences, Deed } from "../audit";
 import { Person } from "../operators/person";
-import { eventWords } from "../security/events";
+import { stateOf } from "../requests/line";
+import { outcomeOf, requestOf, titleOf, type Event } from "../security/events";
 
-/** The fields of an access or security log line that are shown here. */
+/** The fields of an access log line that are shown here. */
 export interface Line {
   time: string;
   request_id?: string;
@@ -15,10 +16,6 @@ export interface Line {
   status?: number;
   duration_ms?: number;
   client_ip?: string;
-  kind?: string;
-  action?: string;
-  reason?: string;
-  rule?: string;
 }
 
 function Part({ title, all, children }: { title: string; all: string; children: ComponentChildren }) {
@@ -28,10 +25,6 @@ function Part({ title, all, children }: { title: string; all: string; children: 
       {children}
     </section>
   );
-}
-
-function stateOf(status: number): State {
-  return status >= 500 ? "bad" : status >= 400 ? "warn" : "good";
 }
 
 /** The latest failed requests, then the latest requests. */
@@ -44,7 +37,7 @@ export function Requests({ tenant }: { tenant: string }) {
       ok(api.GET("/api/v1/logs/{log}", { params: { path: { log: "access" }, query: query({ status: "5xx" }) }, signal })),
       ok(api.GET("/api/v1/logs/{log}", { params: { path: { log: "access" }, query: query({}) }, signal })),
     ]);
-    return { failed: failed.items as unknown as Line[], latest: latest.items as unknown as Line[] };
+    return { failed: failed.items as unknown as Line[], latest: latest.items as unknown as Line[], missing: latest.missing };
   }, [tenant, since, until], { every: 15_000 });
   return (
     <>
@@ -52,6 +45,7 @@ export function Requests({ tenant }: { tenant: string }) {
         <Part title="Recent errors" all={href("/requests", undefined, { tenant, status: "5xx" })}><RequestLines lines={load.data.failed} /></Part>
       )}
       <Part title="Recent requests" all={href("/requests", undefined, { tenant })}>
+        <Missing nodes={load.data?.missing} />
         <Loaded of={load} lines={4}>
           {({ latest }) => latest.length > 0 ? <RequestLines lines={latest} /> : <p class="tenant-quiet">None in this time range.</p>}
         </Loaded>
@@ -68,8 +62,8 @@ export function RequestLines({ lines }: { lines: readonly Line[] }) {
         <thead><tr><th scope="col">Time</th><th scope="col">Status</th><th scope="col">Request</th><th scope="col" class="number">Duration</th><th scope="col" class="minor">IP address</th></tr></thead>
         <tbody>
           {lines.map((r) => (
-            <tr key={r.request_id}>
-              <td><a href={href("/requests", r.request_id)}><Time at={r.time} /></a></td>
+            <tr key={`${r.request_id ?? ""} ${r.time}`}>
+              <td><a href={href("/requests", r.request_id, { at: r.time })}><Time at={r.time} /></a></td>
               <td><Badge state={stateOf(r.status ?? 0)}>{r.status}</Badge></td>
               <td>{r.method} {r.path}</td>
               <td class="number">{duration(r.duration_ms ?? 0)}</td>
@@ -89,9 +83,10 @@ export function Events({ tenant }: { tenant: string }) {
   const load = useLoad((signal) => ok(api.GET("/api/v1/logs/{log}", {
     params: { path: { log: "security" }, query: { tenant, since, ...(until && { until }), scope: "cluster", limit: 8 } }, signal,
   })), [tenant, since, until], { every: 15_000 });
-  const lines = (load.data?.items ?? []) as unknown as Line[];
+  const lines = (load.data?.items ?? []) as unknown as Event[];
   return (
     <Part title="Recent security events" all={href("/security", undefined, { tab: "events", tenant })}>
+      <Missing nodes={load.data?.missing} />
       <Loaded of={load} lines={2}>
         {() => lines.length === 0 ? <p class="tenant-quiet">None in this time range.</p> : (
           <div class="tenant-scroll">
@@ -100,8 +95,8 @@ export function Events({ tenant }: { tenant: string }) {
               <tbody>
                 {lines.map((e, i) => (
                   <tr key={`${e.request_id ?? ""}${i}`}>
-                    <td>{e.request_id ? <a href={href("/requests", e.request_id)}><Time at={e.time} /></a> : <Time at={e.time} />}</td>
-                    <td>{eventWords[e.kind ?? ""] ?? e.kind}{e.action && <small class="below">{e.action}</small>}</td>
+                    <td>{e.request_id ? <a href={requestOf(e, href)}><Time at={e.time} /></a> : <Time at={e.time} />}</td>
+                    <td>{titleOf(e)}<small class="below">{outcomeOf(e)}</small></td>
                     <td>{e.method} {e.path}{(e.reason ?? e.rule) && <small class="below">{e.reason ?? `rule ${e.rule ?? ""}`}</small>}</td>
                     <td class="minor">{e.client_ip}</td>
                   </tr>
@@ -118,7 +113,7 @@ export function Events({ tenant }: { tenant: string }) {
 /** Who changed the tenant. */
 export function Changes({ tenant }: { tenant: string }) {
   const href = useHref();
-  const load = useLoad((signal) => ok(api.GET("/api/v1/audit", { params: { query: { kind: "tenant", id: tenant, limit: 5 } }, signal })), [tenant]);
+  const load = useLoad((signal) => ok(api.GET("/api/v1/audit", { params: { query: { kind: "tenant", id: tenant, limit: 5 } }, signal })), [tenant], { every: follow });
   return (
     <Part title="Recent changes" all={href("/audit", undefined, { kind: "tenant", id: tenant })}>
       <Loaded of={load} lines={2}>

@@ -82,7 +82,7 @@ function Last({ tenant, range: { since, until }, cause }: { tenant: string; rang
     return l.origin !== "upstream" && part === cause.part && (logged !== "key" || id === cause.id);
   });
   if (!line) return load.error ? <Failure error={load.error} retry={load.reload} /> : null;
-  return <>Last rejection: <a href={href("/requests", line.request_id)}><Time at={line.time} /></a>. {pastWords(line)}</>;
+  return <>Last rejection: <a href={href("/requests", line.request_id, { at: line.time })}><Time at={line.time} /></a>. {pastWords(line)}</>;
 }
 
 /** Customers often ask about a 429 on the next day, so these need no choice of a time range. */
