@@ -79,7 +79,8 @@ func (s *Store) Audit(ctx context.Context, before int64, limit int, f Filter) ([
 		// The name from tokens is an object.
 		name := s.byDialect("COALESCE(body ->> '$.name.value', body ->> '$.name')",
 			"COALESCE(CAST(body AS JSONB) #>> '{name,value}', CAST(body AS JSONB) ->> 'name')")
-		where += fmt.Sprintf(" AND (id %[1]s OR id IN (SELECT id FROM objects WHERE kind IN ('%s', '%s', '%s') AND %s %[1]s))",
+		where += fmt.Sprintf(
+			" AND (id %[1]s OR id IN (SELECT id FROM objects WHERE kind IN ('%s', '%s', '%s') AND %s %[1]s))",
 			matches, KindTenant, KindClaims, KindKey, name)
 	}
 	return query(ctx, s, (*Entry).fields,
