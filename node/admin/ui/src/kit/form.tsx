@@ -1,6 +1,7 @@
 import { createContext, type ComponentChildren } from "preact";
 import { useContext, useEffect, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { ApiError, type Fault } from "../api/client";
+import { sentence } from "../api/hints";
 import { Failure } from "./load";
 import { whole } from "./numbers";
 import { useSubmit } from "./toast";
@@ -50,7 +51,9 @@ export function Form({ submit, onSubmit, existing, onInput, onCancel, look = "ma
   useEffect(() => {
     if (!error) return;
     form.current?.lastElementChild?.scrollIntoView({ block: "nearest" }); // a long form may hide the error above its buttons
-    form.current?.querySelector<HTMLElement>("[aria-invalid=true]")?.focus();
+    // The button has lost the focus while it was disabled.
+    const lost = form.current?.contains(document.activeElement) ? null : form.current?.querySelector<HTMLElement>("[type=submit]");
+    (form.current?.querySelector<HTMLElement>("[aria-invalid=true]") ?? lost)?.focus();
   }, [error]);
 
   const wasEdited = (...names: string[]) => names.some((name) => edited.current.has(name));
@@ -161,10 +164,4 @@ export function Field({ label, name, pointer = `#/${name}`, help, type = "text",
       </div>
     </div>
   );
-}
-
-/** Makes a sentence that names the field. Most details of faults have no subject: "is not one of …". */
-function sentence(label: string, detail: string): string {
-  const verb = /^(is|has|must|needs|does|cannot|may)\b/i.test(detail);
-  return (verb ? `“${label}” ${detail.charAt(0).toLowerCase()}${detail.slice(1)}` : `${label}: ${detail}`).replace(/\.?$/, ".");
 }
