@@ -89,9 +89,9 @@ func TestANewAlertRuleReplacesNone(t *testing.T) {
 	s, _ := newServer(t, new(bool))
 	s.doc.Alerts.Rules = map[string]string{"of_file": "p95 > 1s"}
 	const body = `{"condition":"p99 > 2s","reason":"r"}`
-	expect(t, send(t, s, "PUT", "/api/v1/alert-rules/stored?new=true", asAdmin, body), 201)
+	expect(t, with(t, s, "PUT", "/api/v1/alert-rules/stored", asAdmin, body, "Prefer: new"), 201)
 	for _, name := range []string{"stored", "of_file", "p99"} {
-		w := with(t, s, "PUT", "/api/v1/alert-rules/"+name+"?new=true", asAdmin, body, "If-None-Match: *")
+		w := with(t, s, "PUT", "/api/v1/alert-rules/"+name, asAdmin, body, "If-None-Match: *", "Prefer: new")
 		if got := expect(t, w, 412); !strings.Contains(got, "exists already") {
 			t.Errorf("%s: %s", name, got)
 		}
@@ -154,7 +154,7 @@ routes: [{name: export, path: /export, service: app, auth: none}]
 		if w := send(t, s, "PUT", path, asAdmin, body); w.Code != 200 || !says(w.Header().Get(api.WarningHeader)) {
 			t.Errorf("%s: a script gets %d and %v, want 200 and %q", condition, w.Code, w.Header(), why)
 		}
-		if w := send(t, s, "PUT", path+"&must_fire=true", asAdmin, body); (w.Code == 422) != (why != "") || !says(w.Body.String()) {
+		if w := with(t, s, "PUT", path, asAdmin, body, "Prefer: effective"); (w.Code == 422) != (why != "") || !says(w.Body.String()) {
 			t.Errorf("%s: a form gets %d %s, want %q", condition, w.Code, w.Body, why)
 		}
 		s.doc.Alerts.Rules = map[string]string{"mine": condition}

@@ -15,7 +15,7 @@ import (
 	"sluice/tenant/plan"
 )
 
-const mustRaise = "Prefer: " + tenantapi.PreferMustRaise
+const mustRaise = "Prefer: " + api.PreferEffective
 
 func raiseBody(limit, lasts string) string {
 	return fmt.Sprintf(`{"limit": {%s}, "for": %q, "reason": "launch"}`, limit, lasts)
@@ -115,7 +115,7 @@ func TestADryRunSaysWhetherRequestsWillBeRejected(t *testing.T) {
 
 func TestAFormDoesNotCreateATenantThatOnlyItsRequestsHaveMadeKnown(t *testing.T) {
 	s, _ := newServer(t, new(bool))
-	const onlyNew, isNew = "If-None-Match: *", "Prefer: " + tenantapi.PreferNewTenant
+	const onlyNew, isNew = "If-None-Match: *", "Prefer: " + api.PreferNew
 	expect(t, with(t, s, "PUT", "/api/v1/tenants/acme", asAdmin, `{}`, onlyNew, isNew), 412)
 	expect(t, with(t, s, "PUT", "/api/v1/tenants/acme", asAdmin, `{}`, onlyNew), 201)
 	expect(t, with(t, s, "PUT", "/api/v1/tenants/org_new", asAdmin, `{}`, onlyNew, isNew), 201)

@@ -38,7 +38,7 @@ func aFormReplacesOnlyTheTierOfTheFileThatItHasSeen(t *testing.T, s *fixture) {
 	if err := json.Unmarshal([]byte(expect(t, ask(t, s, "GET", path, asViewer), 200)), &seen); err != nil {
 		t.Fatal(err)
 	}
-	if got := expect(t, with(t, s, "PUT", path, asAdmin, body, "If-None-Match: *", "Prefer: replay"), 412); !strings.Contains(got, "exists already") {
+	if got := expect(t, with(t, s, "PUT", path, asAdmin, body, "If-None-Match: *", "Prefer: new"), 412); !strings.Contains(got, "exists already") {
 		t.Error(got)
 	}
 	expect(t, with(t, s, "PUT", path, asAdmin, body, `If-Match: "file-0"`), 412)

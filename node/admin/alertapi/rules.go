@@ -68,8 +68,7 @@ func (g *Group) prepareRule(c *api.Call, name string, r *store.AlertRule) error 
 	_, builtIn := conf.DefaultAlertRules[name]
 	_, inFile := g.InForce().Alerts.Rules[name]
 	exists := err == nil || builtIn || inFile
-	// If-None-Match cannot say this, because sluice alert rule set sends it to replace a default rule.
-	if exists && api.IsTrue(c.Query("new")) {
+	if exists && c.Prefers(api.PreferNew) {
 		return api.Exists(fmt.Sprintf("The rule %q exists already.", name))
 	}
 	text := was.WhenEnabled
@@ -100,7 +99,7 @@ func (g *Group) checkCondition(c *api.Call, name, condition string) error {
 		return nil
 	}
 	why = "This rule cannot fire. " + why
-	if api.IsTrue(c.Query("must_fire")) {
+	if c.Prefers(api.PreferEffective) {
 		return api.BadMember("#/condition", why)
 	}
 	c.Warn(api.ASCIIOnly(why))

@@ -58,6 +58,15 @@ func (c *Call) IfMatchOrAny() (int64, error) {
 // MustNotExist reports whether the caller only wants to create (If-None-Match: *, RFC 9110 §13.1.2).
 func (c *Call) MustNotExist() bool { return c.R.Header.Get("If-None-Match") == "*" }
 
+// Values of the header Prefer, with which forms refuse what commands and scripts may do.
+const (
+	// PreferNew makes a PUT fail also for a name that is not in the database, but in the file, built in or known by its
+	// traffic. If-None-Match cannot say that, because commands send it to override such a name.
+	PreferNew = "new"
+	// PreferEffective makes a change fail if it cannot do what it is for, such as a raise that raises nothing.
+	PreferEffective = "effective"
+)
+
 // stale is the error when somebody else has changed the object first. now is its current revision.
 func stale(kind, id string, now int64) *Error {
 	return changedMeanwhile(

@@ -22,9 +22,6 @@ type RaiseBody struct {
 	Until                    *time.Time
 }
 
-// PreferMustRaise is the value of the header Prefer with which a raise fails unless it gives more than the present limit.
-const PreferMustRaise = "must-raise"
-
 // KeyRaise returns an API key with the raise of its limit that the body asks for.
 func (g *Group) KeyRaise(c *api.Call, b *RaiseBody, k store.Key) (store.Key, error) {
 	raise, check := g.raiseIn(b)
@@ -40,12 +37,12 @@ func (g *Group) KeyRaise(c *api.Call, b *RaiseBody, k store.Key) (store.Key, err
 	return raised, err
 }
 
-// checkGivesMore returns an error if the call has [PreferMustRaise], and its raise to a size does not raise l. kind is
+// checkGivesMore returns an error if the call has [api.PreferEffective], and its raise to a size does not raise l. kind is
 // that of the object in the call's path.
 func checkGivesMore(c *api.Call, kind string, l *plan.Limit, raise plan.Override, size store.Limit) error {
 	raise.Limit = size
 	part := l.Shortfall(raise)
-	if part == "" || !c.Prefers(PreferMustRaise) {
+	if part == "" || !c.Prefers(api.PreferEffective) {
 		return nil
 	}
 	// A caller who has not seen the present limit must learn that first. It may come from the caller's first attempt.
@@ -67,7 +64,7 @@ func checkGivesMore(c *api.Call, kind string, l *plan.Limit, raise plan.Override
 
 // warnOfReplacedRaise says which raise a new one has replaced. A form has shown that before.
 func warnOfReplacedRaise(c *api.Call, was store.Raise) {
-	if was.Until.After(time.Now()) && !c.Prefers(PreferMustRaise) {
+	if was.Until.After(time.Now()) && !c.Prefers(api.PreferEffective) {
 		c.Warn(fmt.Sprintf("This replaces the raise to %s until %s, with the reason %+q.",
 			plan.SizeText(was.Limit), was.Until.UTC().Format("2006-01-02 15:04 MST"), was.Reason))
 	}

@@ -117,10 +117,6 @@ func dropEndedRaises(t *store.Tenant) {
 	maps.DeleteFunc(t.LimitRaises, hasEnded)
 }
 
-// PreferNewTenant is the value of the header Prefer with which PUT fails for a tenant that has no settings, but is known
-// by its requests, keys or domains.
-const PreferNewTenant = "new-tenant"
-
 func (g *Group) putTenant(c *api.Call, id string) error {
 	var body store.Tenant
 	if err := api.DecodeAndCheck(c, &body, g.tenantCheck(c)); err != nil {
@@ -130,7 +126,7 @@ func (g *Group) putTenant(c *api.Call, id string) error {
 	if err != nil {
 		return err
 	}
-	if c.Prefers(PreferNewTenant) && c.NewTenant != id && !api.IsTrue(c.Query("create")) {
+	if c.Prefers(api.PreferNew) && c.NewTenant != id && !api.IsTrue(c.Query("create")) {
 		return api.Exists(fmt.Sprintf("The tenant %q exists already.", id))
 	}
 	if err := g.warnOfLimits(c, id, &body); err != nil {

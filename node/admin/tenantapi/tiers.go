@@ -176,11 +176,9 @@ func (g *Group) putTier(c *api.Call) error {
 // tierRevision is [api.Call.PutRevision], and also knows the tiers of the configuration. was is the tier in force.
 func tierRevision(c *api.Call, name string, was *Tier) (match int64, status int, err error) {
 	inFile := was.Source == "file"
-	// The commands replace a tier of the file with If-None-Match: *, so it protects one only in the calls of forms.
-	createsInForm := c.MustNotExist() && c.Prefers(api.PreferReplay)
 	seen := c.R.Header.Get("If-Match")
 	switch {
-	case inFile && createsInForm:
+	case inFile && c.Prefers(api.PreferNew):
 		return 0, 0, api.Exists(fmt.Sprintf("The tier %q exists already, in the configuration file.", name))
 	case inFile && seen == was.ETag:
 		return store.NoRevision, http.StatusCreated, nil

@@ -39,8 +39,6 @@ paths:
         - *name
         - {$ref: "#/components/parameters/ifMatch"}
         - {$ref: "#/components/parameters/ifNoneMatch"}
-        - {name: new, in: query, description: "true: 412 when a rule has this name, also a default rule or one of the configuration.", schema: {type: boolean}}
-        - {name: must_fire, in: query, description: "true: 422 in place of the warning for a rule that cannot fire.", schema: {type: boolean}}
         - {name: dry_run, in: query, description: "true: only check the change and return what would be written.", schema: {type: boolean}}
       requestBody:
         required: true

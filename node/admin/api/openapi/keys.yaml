@@ -114,7 +114,7 @@ paths:
   /api/v1/keys/{id}/raise:
     post:
       summary: Give a key another limit for a while
-      description: "What the limit leaves out stays as in the key's own. With Prefer: must-raise, a raise that gives no more than the present limit gets 422."
+      description: "What the limit leaves out stays as in the key's own. With Prefer: effective, a raise that gives no more than the present limit gets 422."
       x-role: operator
       tags: [keys]
       parameters: [*id, {$ref: "#/components/parameters/ifMatch"}]

@@ -156,7 +156,7 @@ paths:
   /api/v1/tenants/{id}/raise:
     post:
       summary: Give a tenant another limit for a while
-      description: "It replaces an earlier raise of that limit. With Prefer: must-raise, a raise that gives no more than the present limit gets 422."
+      description: "It replaces an earlier raise of that limit. With Prefer: effective, a raise that gives no more than the present limit gets 422."
       x-role: operator
       tags: [tenants]
       parameters: [*id, {$ref: "#/components/parameters/ifMatch"}, *dry, *effects]

@@ -32,7 +32,7 @@ paths:
         "200": &tier {description: The tier., content: {application/json: {schema: {$ref: "#/components/schemas/Tier"}}}}
     put:
       summary: Set a tier, either one of the configuration or a new one
-      description: "The change applies to all its tenants on every node within a second. What they have used stays counted. With Prefer: replay, If-None-Match: * also returns 412 for a tier of the configuration."
+      description: "The change applies to all its tenants on every node within a second. What they have used stays counted. With Prefer: new, a tier of the configuration gets 412."
       x-role: admin
       tags: [tiers]
       parameters:

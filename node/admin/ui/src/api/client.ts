@@ -5,7 +5,7 @@ import { forBrowser, labelAt, sentence } from "./hints";
 import type { components, paths } from "./schema";
 import { Submission } from "./submission";
 
-export { asSeen, onlyNew } from "./submission";
+export { asSeen, effective, onlyNew } from "./submission";
 
 /** A type of the OpenAPI document: Schema<"Tenant">. */
 export type Schema<Name extends keyof components["schemas"]> = components["schemas"][Name];

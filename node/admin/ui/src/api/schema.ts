@@ -256,7 +256,7 @@ export interface paths {
         };
         /**
          * Set an alert rule
-         * @description It replaces the rule of the same name in the configuration, and the default rule of that name. The condition off disables that rule.
+         * @description It replaces the rule of the same name in the configuration, and the default rule of that name. The condition off disables that rule, and keeps its text in when_enabled. A rule that cannot fire gets a warning.
          */
         put: {
             parameters: {
@@ -446,6 +446,8 @@ export interface paths {
                     limit?: components["parameters"]["limit"];
                     /** @description next of the previous page. */
                     after?: components["parameters"]["after"];
+                    /** @description true: the rules that would be active without those of the database. */
+                    configured?: boolean;
                 };
                 header?: never;
                 path?: never;
@@ -460,19 +462,7 @@ export interface paths {
                     };
                     content: {
                         "application/json": {
-                            items: {
-                                condition: string;
-                                /** @description What the rule measures. */
-                                kind: string;
-                                name: string;
-                                /** @enum {unknown} */
-                                severity: "info" | "ticket" | "page";
-                                /**
-                                 * @description Where the rule is set.
-                                 * @enum {unknown}
-                                 */
-                                source: "default" | "file" | "database";
-                            }[];
+                            items: components["schemas"]["ActiveAlertRule"][];
                             next?: components["schemas"]["Next"];
                         };
                     };
@@ -555,6 +545,8 @@ export interface paths {
                     kind?: components["schemas"]["BanKind"];
                     /** @description Only bans from this source. */
                     source?: "operator" | "detector" | "file";
+                    /** @description true: only networks of more than one address. */
+                    networks?: boolean;
                 };
                 header?: never;
                 path?: never;
@@ -594,7 +586,12 @@ export interface paths {
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
                 };
-                header?: never;
+                header?: {
+                    /** @description The ETag of the revision to change; 412 when the resource has another one now. */
+                    "If-Match"?: components["parameters"]["ifMatch"];
+                    /** @description *: only create the resource; 412 when it exists. */
+                    "If-None-Match"?: components["parameters"]["ifNoneMatch"];
+                };
                 path?: never;
                 cookie?: never;
             };
@@ -688,7 +685,10 @@ export interface paths {
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
                 };
-                header?: never;
+                header?: {
+                    /** @description The ETag of the revision to change; 412 when the resource has another one now. */
+                    "If-Match"?: components["parameters"]["ifMatch"];
+                };
                 path: {
                     /** @description As in the list, escaped: 203.0.113.0%2F24. */
                     target: string;
@@ -731,6 +731,8 @@ export interface paths {
                     kind?: string;
                     /** @description Only changes of the object with this id. */
                     id?: string;
+                    /** @description Only changes of objects whose id contains this text, or of tenants and API keys whose name does. */
+                    q?: string;
                     /** @description Only actions at this time or later. */
                     since?: string;
                     /** @description Only actions before this time. */
@@ -827,6 +829,8 @@ export interface paths {
                     kind?: components["schemas"]["BanKind"];
                     /** @description Only bans from this source. */
                     source?: "operator" | "detector" | "file";
+                    /** @description true: only networks of more than one address. */
+                    networks?: boolean;
                 };
                 header?: never;
                 path?: never;
@@ -852,7 +856,7 @@ export interface paths {
         put?: never;
         /**
          * Ban a target on every node for a time
-         * @description It replaces an operator's ban of the same target.
+         * @description It replaces an operator's ban of the same target. The preconditions also see a ban in the configuration or by the detector, which stays.
          */
         post: {
             parameters: {
@@ -866,7 +870,12 @@ export interface paths {
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
                 };
-                header?: never;
+                header?: {
+                    /** @description The ETag of the revision to change; 412 when the resource has another one now. */
+                    "If-Match"?: components["parameters"]["ifMatch"];
+                    /** @description *: only create the resource; 412 when it exists. */
+                    "If-None-Match"?: components["parameters"]["ifNoneMatch"];
+                };
                 path?: never;
                 cookie?: never;
             };
@@ -956,7 +965,10 @@ export interface paths {
         };
         put?: never;
         post?: never;
-        /** End a ban of an operator or of the detector on every node */
+        /**
+         * End a ban of an operator or of the detector on every node
+         * @description With If-Match, it ends only the ban with that revision. Otherwise it ends both.
+         */
         delete: {
             parameters: {
                 query?: {
@@ -965,7 +977,10 @@ export interface paths {
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
                 };
-                header?: never;
+                header?: {
+                    /** @description The ETag of the revision to change; 412 when the resource has another one now. */
+                    "If-Match"?: components["parameters"]["ifMatch"];
+                };
                 path: {
                     /** @description As in the list, escaped: 203.0.113.0%2F24. */
                     target: string;
@@ -1021,6 +1036,8 @@ export interface paths {
                         last: string;
                         /** @description Reason for the audit log. */
                         reason?: string;
+                        /** @description Only the bans with these revisions, as from a dry run, even if they are older by now. */
+                        revisions?: number[];
                     };
                 };
             };
@@ -1054,7 +1071,7 @@ export interface paths {
         };
         /**
          * Count the recent requests that a ban would have rejected
-         * @description Counts requests that were rejected anyway, and good ones, from the access logs of all nodes. Nothing is written. Ban exceptions are not considered.
+         * @description Counts requests that were rejected anyway, and good ones, from the access logs of all nodes. Nothing is written. Requests that a ban exception or an allowlist exempts now are only in exempt, except on nodes of 0.11.0.
          */
         get: {
             parameters: {
@@ -1147,6 +1164,8 @@ export interface paths {
                     reason?: components["parameters"]["reason"];
                 };
                 header?: {
+                    /** @description *: return 412 if a bypass with the same tenant and route is in force. */
+                    "If-None-Match"?: "*";
                     /** @description A text of the caller's choice. The same call again creates no second bypass. While the first one lasts, it is returned with 200. */
                     "Idempotency-Key"?: string;
                 };
@@ -1276,7 +1295,10 @@ export interface paths {
             };
         };
         put?: never;
-        /** Log the payloads of some requests for a while, on every node */
+        /**
+         * Log the payloads of some requests for a while, on every node
+         * @description A second call with the same name replaces the first one, with a warning.
+         */
         post: {
             parameters: {
                 query?: {
@@ -1287,7 +1309,10 @@ export interface paths {
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
                 };
-                header?: never;
+                header?: {
+                    /** @description *: only create the resource; 412 when it exists. */
+                    "If-None-Match"?: components["parameters"]["ifNoneMatch"];
+                };
                 path?: never;
                 cookie?: never;
             };
@@ -1346,7 +1371,10 @@ export interface paths {
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
                 };
-                header?: never;
+                header?: {
+                    /** @description The ETag of the revision to change; 412 when the resource has another one now. */
+                    "If-Match"?: components["parameters"]["ifMatch"];
+                };
                 path: {
                     name: string;
                 };
@@ -1922,7 +1950,7 @@ export interface paths {
                     tenant?: string;
                     /** @description Only domains with this status. */
                     status?: "waiting_for_dns" | "queued" | "failed" | "active" | "given_up";
-                    /** @description Part of the name. */
+                    /** @description Part of the name, in ASCII or Unicode. */
                     q?: string;
                     /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
                     by_name?: components["parameters"]["byName"];
@@ -1963,7 +1991,12 @@ export interface paths {
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
                 };
-                header?: never;
+                header?: {
+                    /** @description The ETag of the revision to change; 412 when the resource has another one now. */
+                    "If-Match"?: components["parameters"]["ifMatch"];
+                    /** @description With *, the response is 412 if any tenant has the domain. */
+                    "If-None-Match"?: string;
+                };
                 path?: never;
                 cookie?: never;
             };
@@ -2058,7 +2091,10 @@ export interface paths {
                     /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
                     by_name?: components["parameters"]["byName"];
                 };
-                header?: never;
+                header?: {
+                    /** @description The ETag of the revision to change; 412 when the resource has another one now. */
+                    "If-Match"?: components["parameters"]["ifMatch"];
+                };
                 path: {
                     name: string;
                 };
@@ -2170,7 +2206,7 @@ export interface paths {
         put?: never;
         /**
          * Drain an endpoint on every node
-         * @description New requests go to the other endpoints of the service, even if those are unhealthy; current requests finish. A drain survives reloads, restarts and upgrades. A second call for the same endpoint replaces the first one.
+         * @description New requests go to the other endpoints of the service, even if those are unhealthy; current requests finish. A drain survives reloads, restarts and upgrades. A second call for the same endpoint replaces the first one, with a warning.
          */
         post: {
             parameters: {
@@ -2180,7 +2216,12 @@ export interface paths {
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
                 };
-                header?: never;
+                header?: {
+                    /** @description The ETag of the revision to change; 412 when the resource has another one now. */
+                    "If-Match"?: components["parameters"]["ifMatch"];
+                    /** @description *: only create the resource; 412 when it exists. */
+                    "If-None-Match"?: components["parameters"]["ifNoneMatch"];
+                };
                 path?: never;
                 cookie?: never;
             };
@@ -2244,7 +2285,10 @@ export interface paths {
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
                 };
-                header?: never;
+                header?: {
+                    /** @description The ETag of the revision to change; 412 when the resource has another one now. */
+                    "If-Match"?: components["parameters"]["ifMatch"];
+                };
                 path: {
                     id: string;
                 };
@@ -2609,7 +2653,7 @@ export interface paths {
         put?: never;
         /**
          * Give a key another limit for a while
-         * @description What the limit leaves out stays as in the key's own.
+         * @description What the limit leaves out stays as in the key's own. With Prefer: effective, a raise that gives no more than the present limit gets 422.
          */
         post: {
             parameters: {
@@ -2922,6 +2966,7 @@ export interface paths {
          * Recent traffic by endpoint, the slowest first
          * @description An endpoint is an operation of a service that has an OpenAPI document, and otherwise a route. With `tenant`, the
          *     items are the tenant's routes. With `route`, they are the route, its tenants and the operations that it leads to.
+         *     Operations are measured for each service, so see `shared`.
          */
         get: {
             parameters: {
@@ -3149,6 +3194,8 @@ export interface paths {
                     limit?: number;
                     /** @description next of the previous page. */
                     after?: components["parameters"]["after"];
+                    /** @description With scope=cluster: false returns one line for the start or the end of a ban, and not one of each node. */
+                    copies?: boolean;
                     /** @description With scope=cluster: on nodes that do not write the access log to a file, search the requests in memory. */
                     memory?: boolean;
                     /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
@@ -3839,7 +3886,10 @@ export interface paths {
          */
         get: {
             parameters: {
-                query?: never;
+                query?: {
+                    /** @description The request's time in the access log, if its id is repeated. */
+                    time?: string;
+                };
                 header?: never;
                 path: {
                     /** @description The X-Request-ID. */
@@ -3885,6 +3935,8 @@ export interface paths {
         post: {
             parameters: {
                 query?: {
+                    /** @description The request's time in the access log, if its id is repeated. */
+                    time?: string;
                     /** @description true: only return what would be written. */
                     dry_run?: boolean;
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
@@ -5281,6 +5333,8 @@ export interface paths {
                 query?: {
                     /** @description true: only check the change and return what would be written. */
                     dry_run?: boolean;
+                    /** @description true, with dry_run: the response also has the limits that would change. */
+                    effects?: boolean;
                     /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
                     by_name?: components["parameters"]["byName"];
                     /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
@@ -5516,7 +5570,7 @@ export interface paths {
         put?: never;
         /**
          * Give a tenant an amount that it can use once, when a limit is used up
-         * @description Credits are used before overage, the first to expire first. A call that is repeated with the same id or Idempotency-Key adds nothing, and returns 200, also after the credit has ended.
+         * @description Credits are used before overage, the first to expire first. A call that is repeated with the same id or Idempotency-Key adds nothing, and returns 200, also after the credit has ended. With If-None-Match: *, it returns 412.
          */
         post: {
             parameters: {
@@ -5743,10 +5797,17 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Give a tenant another limit for a while */
+        /**
+         * Give a tenant another limit for a while
+         * @description It replaces an earlier raise of that limit. With Prefer: effective, a raise that gives no more than the present limit gets 422.
+         */
         post: {
             parameters: {
                 query?: {
+                    /** @description true: only check the change and return what would be written. */
+                    dry_run?: boolean;
+                    /** @description true, with dry_run: the response also has the limits that would change. */
+                    effects?: boolean;
                     /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
                     by_name?: components["parameters"]["byName"];
                     /** @description true: the tenant in the call is an id, which may be new. It is never taken for a name, and causes no warning. */
@@ -6161,7 +6222,7 @@ export interface paths {
         };
         /**
          * Set a tier, either one of the configuration or a new one
-         * @description The change applies to all its tenants on every node within a second. What they have used stays counted.
+         * @description The change applies to all its tenants on every node within a second. What they have used stays counted. With Prefer: new, a tier of the configuration gets 412.
          */
         put: {
             parameters: {
@@ -6214,6 +6275,8 @@ export interface paths {
         delete: {
             parameters: {
                 query?: {
+                    /** @description true: only check that the tier can be deleted. */
+                    dry_run?: boolean;
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
                 };
@@ -6228,6 +6291,17 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
+                /** @description The result of a dry run. file_tier is the tier of the configuration that would apply again. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            file_tier?: components["schemas"]["Tier"];
+                        };
+                    };
+                };
                 /** @description The tier is deleted. */
                 204: {
                     headers: {
@@ -6551,6 +6625,57 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/waf:modes": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The firewall's mode on each route, and the security rules that weaken it
+         * @description With rule, it previews that security rule with the given mode, route and tenant. idle and lowered are then empty.
+         */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description Only the routes with this name or path. */
+                    route?: string;
+                    /** @description The modes of routes for this tenant. */
+                    tenant?: string;
+                    /** @description The name of a new or changed security rule. */
+                    rule?: string;
+                    /** @description The mode that the rule would set. */
+                    mode?: "off" | "detect" | "block";
+                    /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
+                    by_name?: components["parameters"]["byName"];
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The modes. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["FirewallModes"];
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/waf:test": {
         parameters: {
             query?: never;
@@ -6751,6 +6876,21 @@ export interface components {
             updated_at?: string;
             updated_by?: string;
         };
+        ActiveAlertRule: {
+            /** @description Why the rule cannot fire now: its route or tenant is unknown, or its threshold is out of reach. */
+            cannot_fire?: string;
+            condition: string;
+            /** @description What the rule measures. */
+            kind: string;
+            name: string;
+            /** @enum {unknown} */
+            severity: "info" | "ticket" | "page";
+            /**
+             * @description Where the rule is set.
+             * @enum {unknown}
+             */
+            source: "default" | "file" | "database";
+        };
         AddressList: {
             /** @enum {unknown} */
             action: "deny" | "allow";
@@ -6865,6 +7005,11 @@ export interface components {
             /** Format: date-time */
             updated_at?: string;
             updated_by?: string;
+            /** @description Only in responses. The stored rule that the condition off has replaced. */
+            when_enabled?: {
+                condition: string;
+                reason: string;
+            };
         };
         Amounts: {
             /** @description In the unit of the limit. */
@@ -6883,6 +7028,8 @@ export interface components {
              */
             by?: "subject";
             key_name?: string;
+            /** @description The revision of that API key. */
+            key_revision?: number;
             /**
              * @description Only in side_limits: it rejects nothing.
              * @enum {unknown}
@@ -6958,16 +7105,21 @@ export interface components {
             action?: "block" | "challenge" | "tarpit";
             /** @description Of an exception: the bans with which it ends. */
             bans?: string[];
+            before?: components["schemas"]["EarlierBan"];
             /** @description Name of the operator, or the rule of the detector. */
             by?: string;
             /** @description Of a ban: the exceptions that end with it. */
             except?: string[];
+            /** @description Of a ban that rejects nobody: the target of the exception that covers it, or allowlist. */
+            exempt_by?: string;
             /** @description Requests to which it applied on all nodes that respond; for a ban of the configuration, only on this node. */
             hits: number;
             /** @description Of a new ban: the API keys that it reaches because its target has made or rotated them. */
             keys?: string[];
             kind: components["schemas"]["BanKind"];
             reason: string;
+            /** @description For If-Match, in quotes. It is derived from the content, so a later one need not be higher. */
+            revision?: number;
             /** Format: date-time */
             since?: string;
             /** @enum {unknown} */
@@ -6992,6 +7144,8 @@ export interface components {
             by?: string;
             /** @description Of a ban: the exceptions that end with it. */
             except?: string[];
+            /** @description Of a ban that rejects nobody: the target of the exception that covers it, or allowlist. */
+            exempt_by?: string;
             /** @description Requests to which it applied on all nodes that respond; for a ban of the configuration, only on this node. */
             hits: number;
             /** @description Of a new ban: the API keys that it reaches because its target has made or rotated them. */
@@ -7002,6 +7156,8 @@ export interface components {
             /** @description Nodes on which it applies. */
             nodes: string[];
             reason: string;
+            /** @description For If-Match, in quotes. It is derived from the content, so a later one need not be higher. */
+            revision?: number;
             /** Format: date-time */
             since?: string;
             /** @enum {unknown} */
@@ -7027,6 +7183,10 @@ export interface components {
             complete: boolean;
             /** @description Dimensions of which a node has reported only its top values, so that their totals are lower bounds. */
             cut?: string[];
+            /** @description Matching requests that an exception or an allowlist exempts. They are in no other count. */
+            exempt?: number;
+            /** @description If the ban would reject nobody: the target of the exception that covers it, or allowlist. */
+            exempt_by?: string;
             /** @description Whose good requests it would have rejected, by tenant, subject, key and address. */
             hit: {
                 [key: string]: components["schemas"]["TalliedItem"][];
@@ -7038,6 +7198,8 @@ export interface components {
             /** @description Members that did not respond. */
             missing: string[];
             nodes: string[];
+            /** @description Those of total.attack that got a successful response, as in the mode detect. */
+            passed_attacks?: number;
             /** @description Some node counted only the requests in its memory. */
             sample: boolean;
             /** @description Whether the ban would include the caller's own address. */
@@ -7062,6 +7224,8 @@ export interface components {
                 invalid: number;
                 /** @description Rejected by a limit. */
                 limit: number;
+                /** @description The part of attack that was only detected, and got the service's response. */
+                passed: number;
                 /** @description The sum of auth, limit, attack, ban and invalid. */
                 refused: number;
                 /** @description All requests. */
@@ -7158,6 +7322,8 @@ export interface components {
             by?: string;
             name: string;
             reason?: string;
+            /** @description For If-Match. It changes with the capture, and has no order. */
+            revision?: number;
             route?: string;
             sample: number;
             /** @enum {unknown} */
@@ -7376,6 +7542,8 @@ export interface components {
             endpoint: string;
             id: string;
             reason: string;
+            /** @description For If-Match. It changes with the drain, and has no order. */
+            revision?: number;
             service: string;
             /** Format: date-time */
             since: string;
@@ -7393,6 +7561,39 @@ export interface components {
                 [key: string]: number;
             } | null;
         };
+        /** @description Of a new ban or exception: the one that its target had. It is replaced if its source is operator. */
+        EarlierBan: {
+            /**
+             * @description Only for bans.
+             * @enum {unknown}
+             */
+            action?: "block" | "challenge" | "tarpit";
+            /** @description Of an exception: the bans with which it ends. */
+            bans?: string[];
+            /** @description Name of the operator, or the rule of the detector. */
+            by?: string;
+            /** @description Of a ban: the exceptions that end with it. */
+            except?: string[];
+            /** @description Of a ban that rejects nobody: the target of the exception that covers it, or allowlist. */
+            exempt_by?: string;
+            /** @description Requests to which it applied on all nodes that respond; for a ban of the configuration, only on this node. */
+            hits: number;
+            /** @description Of a new ban: the API keys that it reaches because its target has made or rotated them. */
+            keys?: string[];
+            kind: components["schemas"]["BanKind"];
+            reason: string;
+            /** @description For If-Match, in quotes. It is derived from the content, so a later one need not be higher. */
+            revision?: number;
+            /** Format: date-time */
+            since?: string;
+            /** @enum {unknown} */
+            source: "operator" | "detector" | "file";
+            /** @description How many times in a row a rule of the detector has matched the target. */
+            strikes?: number;
+            target: string;
+            /** Format: date-time */
+            until: string;
+        };
         EndedSessions: {
             ended: number;
             /** @description Nodes that did not confirm it. They follow when they are back. */
@@ -7402,6 +7603,8 @@ export interface components {
             operation?: string;
             route?: string;
             service?: string;
+            /** @description Of a route's operation: other routes lead to the service too, and their requests are included. /api/v1/requests:count has the route's own. */
+            shared?: boolean;
             tenant?: string;
         } & components["schemas"]["Traffic"];
         Explanation: {
@@ -7504,8 +7707,12 @@ export interface components {
             exclusions: {
                 /** @description The part of requests, such as json.items.*.note. */
                 argument: string;
+                /** @description The security rule was there before the call, which leaves it as it is. */
+                exists?: boolean;
                 /** @description Of the security rule. */
                 name: string;
+                /** @description Of the security rule, if the call has created it. */
+                revision?: number;
                 rule: number;
             }[];
             /** @description The limit that it exceeds. */
@@ -7535,6 +7742,36 @@ export interface components {
             tried: boolean;
             /** @description Present if an exclusion is for the path, and so opens other paths of the route. */
             warning?: string;
+        };
+        FirewallModes: {
+            /** @description The security rules whose mode applies nowhere. */
+            idle: string[];
+            /** @description Modes that are weaker, and thresholds that are higher, than without their rule or in the configuration. A mode is also listed if the audit log has a stronger one for the same rule. restored is the rule without that weakness, and is absent if nothing is left of it. */
+            lowered: {
+                restored?: components["schemas"]["SecurityRule"];
+                rule: components["schemas"]["SecurityRule"];
+                /** @enum {unknown} */
+                setting: "mode" | "threshold";
+            }[];
+            routes: {
+                /**
+                 * @description In a preview: the present mode.
+                 * @enum {unknown}
+                 */
+                before?: "off" | "detect" | "block";
+                /**
+                 * @description The mode without security rules.
+                 * @enum {unknown}
+                 */
+                configured: "off" | "detect" | "block";
+                /** @enum {unknown} */
+                mode: "off" | "detect" | "block";
+                name: string;
+                /** @description The security rule that sets the mode. Absent: the configuration does. */
+                rule?: string;
+            }[];
+            /** @description Those with a mode of their own. */
+            tenants: string[];
         };
         FirewallRule: {
             /** @description sqli, xss, rce, protocol…, or own. */
@@ -7681,6 +7918,29 @@ export interface components {
              * @enum {unknown}
              */
             window?: "sliding" | "fixed";
+        };
+        /** @description A limit as it would be after a change of its tenant. */
+        LimitEffect: {
+            /**
+             * @description It counts each user and each API key.
+             * @enum {unknown}
+             */
+            by?: "subject";
+            /** @description As in RateLimit-Policy. */
+            name: string;
+            present: components["schemas"]["LimitSize"];
+            /**
+             * Format: date-time
+             * @description The end of the raise that sets the present size.
+             */
+            raised_until?: string;
+            /** @description It would be used up, with no credit, overage or bypass to serve the tenant. */
+            rejects?: boolean;
+            /** @description What it counts; absent: requests. */
+            unit?: string;
+            /** @description In its unit. Absent: no count of the tenant has that window. */
+            used?: number;
+            usual: components["schemas"]["LimitSize"];
         };
         LimitHit: {
             /** @description The client's address, if the limit has counted by it. */
@@ -7983,6 +8243,8 @@ export interface components {
                 invalid: number;
                 /** @description Rejected by a limit. */
                 limit: number;
+                /** @description The part of attack that was only detected, and got the service's response. */
+                passed: number;
                 /** @description The sum of auth, limit, attack, ban and invalid. */
                 refused: number;
                 /** @description All requests. */
@@ -8302,6 +8564,8 @@ export interface components {
             p50_ms?: number;
             p95_ms?: number;
             p99_ms?: number;
+            /** @description The part of attack that was only detected, and got the service's response. */
+            passed: number;
             /** @description The sum of auth, limit, attack, ban and invalid. */
             refused: number;
             /** @description All requests. */
@@ -8325,6 +8589,8 @@ export interface components {
             invalid: number;
             /** @description Rejected by a limit. */
             limit: number;
+            /** @description The part of attack that was only detected, and got the service's response. */
+            passed: number;
             /** @description The sum of auth, limit, attack, ban and invalid. */
             refused: number;
             /** @description All requests. */
@@ -8337,6 +8603,8 @@ export interface components {
             billing_id?: string;
             /** @description Client ids. Their machine tokens (client credentials) belong to this tenant, unless they name one. */
             clients?: string[];
+            /** @description Only with the parameter effects. */
+            effects?: components["schemas"]["LimitEffect"][];
             /** @description Only in responses. */
             id?: string;
             limit?: components["schemas"]["Limit"];
@@ -8593,6 +8861,8 @@ export interface components {
             burst?: components["schemas"]["Burst"];
             /** @description Most requests in flight at once, at each node. Default: any number */
             concurrent?: number;
+            /** @description Only in responses, for tiers of the configuration. As If-Match of a PUT, it replaces only the tier as it was read. */
+            etag?: string;
             /** @description In place of requests and the members that go with it, which repeat the first in responses. The first is the tenant's quota, which counts requests on all routes. */
             limits?: components["schemas"]["TierLimit"][];
             /** @description Only in responses. */
@@ -8724,6 +8994,8 @@ export interface components {
             burst?: components["schemas"]["Burst"];
             /** @description Most requests in flight at once, at each node. Default: any number */
             concurrent?: number;
+            /** @description Only in responses, for tiers of the configuration. As If-Match of a PUT, it replaces only the tier as it was read. */
+            etag?: string;
             /** @description In place of requests and the members that go with it, which repeat the first in responses. The first is the tenant's quota, which counts requests on all routes. */
             limits?: components["schemas"]["TierLimit"][];
             /** @description Only in responses. */
@@ -8821,6 +9093,8 @@ export interface components {
             }[];
             /** @description In the order of their names and times. Periods without requests have none. */
             rows: components["schemas"]["UsageSums"][];
+            /** @description Its id, if the report is about one tenant. */
+            tenant?: string;
             /** @description With customers: the present tier of each tenant. */
             tiers?: {
                 [key: string]: string;

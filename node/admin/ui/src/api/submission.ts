@@ -60,9 +60,12 @@ function newKey(): string {
 
 /** The header with which a change applies only to an object as it was seen: its revision or ETag, or none if it did not exist. */
 export function asSeen(version: number | string | undefined): Record<string, string> {
-  if (!version) return onlyNew;
+  if (!version) return { "If-None-Match": "*" };
   return { "If-Match": typeof version === "number" ? `"${version}"` : version };
 }
 
-/** The header with which a call creates something, and never replaces it. */
-export const onlyNew = { "If-None-Match": "*" } as const;
+/** The headers with which a call creates something, and never replaces it, not even if it is built in or of the file. */
+export const onlyNew = { "If-None-Match": "*", Prefer: "new" } as const;
+
+/** The header with which a change is refused if it cannot do what it is for. */
+export const effective = { Prefer: "effective" } as const;

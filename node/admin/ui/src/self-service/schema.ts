@@ -129,7 +129,7 @@ export interface paths {
         put?: never;
         /**
          * Replace the text of a key
-         * @description You need all permissions of the key. A key that the platform has made cannot be rotated here, nor one that is expired, revoked or disabled.
+         * @description You need all permissions of the key. A key that the platform has made cannot be rotated here, nor one that is expired, revoked or disabled. A text from before an earlier rotation becomes invalid at once.
          */
         post: operations["rotateKey"];
         delete?: never;
@@ -318,6 +318,8 @@ export interface components {
              * @description The text before the last rotation is valid until then.
              */
             previous_until?: string;
+            /** @description For If-Match. Each change of the key gives it a new one. */
+            revision?: number;
             /** @description After a rotation with revoke_made: those that are revoked. */
             revoked_keys?: string[];
             /** @description The subject that has taken it over by a rotation. Its requests count as theirs. */
@@ -637,7 +639,10 @@ export interface operations {
     addDomain: {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /** @description With *, the response is 412 if you have the domain or a claim to it already. */
+                "If-None-Match"?: string;
+            };
             path?: never;
             cookie?: never;
         };
@@ -764,7 +769,10 @@ export interface operations {
     revokeKey: {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /** @description The revision of the key that you have seen, in double quotes. The response is 412 if the key has changed since. */
+                "If-Match"?: string;
+            };
             path: {
                 id: string;
             };
@@ -785,7 +793,10 @@ export interface operations {
     restrictKey: {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /** @description The revision of the key that you have seen, in double quotes. The response is 412 if the key has changed since. */
+                "If-Match"?: string;
+            };
             path: {
                 id: string;
             };
@@ -824,7 +835,10 @@ export interface operations {
     rotateKey: {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /** @description The revision of the key that you have seen, in double quotes. The response is 412 if the key has changed since. */
+                "If-Match"?: string;
+            };
             path: {
                 id: string;
             };

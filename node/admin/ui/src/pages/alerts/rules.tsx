@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { api, asSeen, ok, onlyNew, type Schema } from "../../api/client";
+import { api, asSeen, effective, ok, onlyNew, type Schema } from "../../api/client";
 import { Action, Ask, Badge, Dialog, Empty, Failure, Field, follow, Form, Loaded, Table, toast, useLoad, type Column, type State } from "../../kit";
 import { may } from "../../session";
 import { Person } from "../operators/person";
@@ -114,7 +114,7 @@ function ConditionField({ value }: { value?: string | undefined }) {
 function NewRule({ onEdit, onClose }: { onEdit: (name: string) => void; onClose: () => void }) {
   const create = async ({ name = "", condition = "", reason = "" }: Record<string, string>) => {
     await api.PUT("/api/v1/alert-rules/{name}", {
-      params: { path: { name }, query: { new: true, must_fire: true } }, headers: onlyNew, body: { condition, reason },
+      params: { path: { name } }, headers: { ...onlyNew, Prefer: "new, effective" }, body: { condition, reason },
     });
     onClose();
     toast(`${name} saved`);
@@ -162,7 +162,7 @@ function RuleForm({ rule, onClose }: { rule: Versions; onClose: () => void }) {
   const [off, setOff] = useState(false);
   const headers = asSeen(stored?.revision);
   const save = async ({ condition = "off", reason = "" }: Record<string, string>) => {
-    await api.PUT("/api/v1/alert-rules/{name}", { params: { path: { name }, query: { must_fire: true } }, headers, body: { condition, reason } });
+    await api.PUT("/api/v1/alert-rules/{name}", { params: { path: { name } }, headers: { ...headers, ...effective }, body: { condition, reason } });
     onClose();
     toast(`${name} ${condition === "off" ? "disabled" : "saved"}`);
   };

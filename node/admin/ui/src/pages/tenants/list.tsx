@@ -82,7 +82,7 @@ function NewTenant({ tiers, onClose }: { tiers: readonly string[]; onClose: () =
   const href = useHref();
   const create = async ({ id = "", name, tier }: Record<string, string>) => {
     await ok(api.PUT("/api/v1/tenants/{id}", {
-      params: { path: { id } }, headers: { ...onlyNew, Prefer: "new-tenant" }, body: { ...(name && { name }), ...(tier && { tier }) },
+      params: { path: { id } }, headers: onlyNew, body: { ...(name && { name }), ...(tier && { tier }) },
     }));
     route(href("/tenants", id));
   };

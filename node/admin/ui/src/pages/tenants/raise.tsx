@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import type { Range } from "../../address";
-import { api, asSeen, ok, type Schema } from "../../api/client";
+import { api, asSeen, effective, ok, type Schema } from "../../api/client";
 import { Ask, Dialog, Field, Form, Time, toast, useLoad, useOpened, whole, type Load } from "../../kit";
 import { may } from "../../session";
 import { budgetOf, LimitFields, limitOf, limitWords, unlimited } from "../tiers/limit";
@@ -149,12 +149,9 @@ interface RaiseBody {
 
 type Undo = (() => Promise<unknown>) | undefined;
 
-/** With this, the API refuses a raise that gives no more than the present limit. */
-const mustRaise = { Prefer: "must-raise" };
-
 /** Raises a limit of a tenant. It has no undo if that gives the tenant its first settings, since those would stay. */
 async function raiseTenant({ id, tenant }: TenantProps, member: (typeof members)[keyof typeof members], body: RaiseBody): Promise<Undo> {
-  const raised = await ok(api.POST("/api/v1/tenants/{id}/raise", { params: { path: { id } }, headers: { ...asSeen(tenant.revision), ...mustRaise }, body }));
+  const raised = await ok(api.POST("/api/v1/tenants/{id}/raise", { params: { path: { id } }, headers: { ...asSeen(tenant.revision), ...effective }, body }));
   return tenant.revision ? () => patchTenant(id, raised, { [member]: difference(raised[member], tenant[member]) }) : undefined;
 }
 
@@ -162,7 +159,7 @@ async function raiseKey({ name, key_revision: seen, raise: was, present }: Appli
   const params = { path: { id: bareName(name) } };
   const send = ({ limit, ...rest }: RaiseBody, headers: Record<string, string>) =>
     ok(api.POST("/api/v1/keys/{id}/raise", { params, headers, body: { ...rest, limit: { requests: 0, ...limit } } }));
-  const headers = asSeen((await send(body, { ...asSeen(seen), ...mustRaise })).revision);
+  const headers = asSeen((await send(body, { ...asSeen(seen), ...effective })).revision);
   return () => (was ? send({ limit: present, until: was.until, reason: was.reason }, headers) : api.DELETE("/api/v1/keys/{id}/raise", { params, headers }));
 }
 
@@ -214,7 +211,7 @@ function RaiseForm({ id, tenant, usage, causes, onClose }: RaiseProps) {
       </div>
       <Field label="Reason" name="reason" required autoFocus placeholder="Import of last year's orders" />
       {kind !== "key" && (
-        <Preview id={id} body={tried} tryOut={(body) => ok(api.POST("/api/v1/tenants/{id}/raise", { params: { path: { id }, query: onlyEffects }, headers: mustRaise, body }))} />
+        <Preview id={id} body={tried} tryOut={(body) => ok(api.POST("/api/v1/tenants/{id}/raise", { params: { path: { id }, query: onlyEffects }, headers: effective, body }))} />
       )}
     </Form>
   );

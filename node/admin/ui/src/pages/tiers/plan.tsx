@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { api, asSeen, ok, type Schema } from "../../api/client";
+import { api, asSeen, ok, onlyNew, type Schema } from "../../api/client";
 import { Ask, Dialog, exact, Field, Form, whole } from "../../kit";
 import { amountIn, BurstFields, burstOf, countIn, isCalendar, LimitFields, limitWords } from "./limit";
 import { draftOf, PastHits } from "./preview";
@@ -61,7 +61,8 @@ export function overageOf({ overage, unit }: Record<string, string>): number | u
 export async function saveTier(name: string, tier: Tier, limits: TierLimit[], notes: string | undefined): Promise<void> {
   const needsList = limits.length > 1 || limits.some((l) => l.name ?? l.overage);
   const body = tier.limits || needsList ? { limits } : limits[0];
-  const headers = asSeen(tier.revision ?? tier.etag);
+  const seen = tier.revision ?? tier.etag;
+  const headers = seen ? asSeen(seen) : onlyNew;
   await ok(api.PUT("/api/v1/tiers/{name}", { params: { path: { name } }, headers, body: { ...body, ...(notes && { notes }) } }));
 }
 
