@@ -76,9 +76,10 @@ func (s *Store) Audit(ctx context.Context, before int64, limit int, f Filter) ([
 	if f.Part != "" {
 		args = append(args, "%"+escapeLike(clean(f.Part))+"%")
 		matches := fmt.Sprintf(`%s $%d ESCAPE '!'`, s.byDialect("LIKE", "ILIKE"), len(args))
-		// The name from tokens is an object.
+		// The name from tokens is an object. PostgreSQL refuses JSON with an escaped NUL, which any text may have.
+		const body = `CAST(REPLACE(body, '\u0000', '\u0020') AS JSONB)`
 		name := s.byDialect("COALESCE(body ->> '$.name.value', body ->> '$.name')",
-			"COALESCE(CAST(body AS JSONB) #>> '{name,value}', CAST(body AS JSONB) ->> 'name')")
+			"COALESCE("+body+" #>> '{name,value}', "+body+" ->> 'name')")
 		where += fmt.Sprintf(
 			" AND (id %[1]s OR id IN (SELECT id FROM objects WHERE kind IN ('%s', '%s', '%s') AND %s %[1]s))",
 			matches, KindTenant, KindClaims, KindKey, name)

@@ -110,6 +110,19 @@ func TestTheAuditLogIsFilteredByTime(t *testing.T) {
 	})
 }
 
+func TestTheAuditLogIsSearchedByPartsOfIDsAndNames(t *testing.T) {
+	onEachDatabase(t, func(t *testing.T, another func() *Store) {
+		s := another()
+		put(t, s, "org_1", `{"name":"Acme 100%"}`)
+		put(t, s, "org-2", `{"name":"Globex","notes":"a\u0000b \\u0000"}`)
+		for part, want := range map[string]int{"ORG": 2, "g_": 1, "acme": 1, "%": 1, "lobe": 1, "notes": 0} {
+			if got, err := s.Audit(t.Context(), 0, 100, Filter{Part: part}); err != nil || len(got) != want {
+				t.Errorf("%q: %d entries, %v; want %d", part, len(got), err, want)
+			}
+		}
+	})
+}
+
 func TestTheAuditLogListsEachKindOnce(t *testing.T) {
 	onEachDatabase(t, func(t *testing.T, another func() *Store) {
 		s := another()
