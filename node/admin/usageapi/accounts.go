@@ -249,7 +249,8 @@ func (g *Group) addCorrection(c *api.Call, tenant string, body bookingBody) erro
 func (u *Usage) usedWith(corrections []store.Correction) int64 {
 	used := u.Counted
 	for _, c := range corrections {
-		if c.Limit == u.Policy && c.Unit == u.Unit && c.Corrects(u.Period, u.CountsUntil) {
+		isOfLimit := c.Limit == u.Policy && c.Unit == u.Unit
+		if isOfLimit && c.Corrects(u.Period, u.CountsUntil) && time.Now().Before(c.EndIn(u.Period)) {
 			used += u.steps(c.Amount)
 		}
 	}
