@@ -62,7 +62,16 @@ func addressListSet(a view[store.AddressList]) *cobra.Command {
 			return err
 		}
 		named := changed(cmd, "route", "reason").with("action", action).with("networks", networks)
-		return a.update(cmd, resource("address-lists", args[0]), func(list members) { maps.Copy(list, named) })
+		var was members
+		err = a.update(cmd, resource("address-lists", args[0]), func(list members) {
+			was = maps.Clone(list)
+			maps.Copy(list, named)
+		})
+		if old, existed := was["networks"].([]any); err == nil && existed {
+			cmd.PrintErrln(noControls(fmt.Sprintf("This %s the %s list %s (networks: %d), with the reason %q.",
+				replacesWord(cmd), was["action"], args[0], len(old), was["reason"])))
+		}
+		return err
 	}
 	return cmd
 }

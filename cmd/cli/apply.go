@@ -157,6 +157,11 @@ func planChanges(cmd *cobra.Command, t *Target, want *policyFile) (*applyPlan, e
 		}
 	}
 	p := &applyPlan{kept: keepRunTimeSettings(now, want)}
+	for name, rule := range want.AlertRules {
+		if rule["when_enabled"] == nil { // the gateway keeps the text of a rule that stays off
+			delete(now.file.AlertRules[name], "when_enabled")
+		}
+	}
 	p.changes = difference(now, want, prune)
 	return p, completePrunes(ctx, t, p, isSet(cmd, "dry-run"))
 }

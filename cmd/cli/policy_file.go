@@ -99,8 +99,7 @@ func (k policyKind) called(id string) string {
 
 // strip removes the members that the API adds.
 func (k policyKind) strip(body map[string]any) {
-	added := []string{k.id, "revision", "source", "replaces_file", "when_enabled", "updated_at", "updated_by"}
-	for _, name := range added {
+	for _, name := range []string{k.id, "revision", "source", "replaces_file", "updated_at", "updated_by"} {
 		delete(body, name)
 	}
 	if list, ok := body["limits"].([]any); ok && len(list) > 0 { // a tier repeats its first limit beside the list

@@ -108,7 +108,7 @@ func TestADisabledAlertRuleKeepsItsText(t *testing.T) {
 		condition string
 		keeps     bool
 	}{{"off", true}, {"off", true}, {"> 3s", false}} {
-		body := `{"condition":"` + c.condition + `","reason":"r","when_enabled":{"condition":"x","reason":"y"}}`
+		body := `{"condition":"` + c.condition + `","reason":"r"}`
 		expect(t, with(t, s, "PUT", path, asAdmin, body, "If-Match: *"), 200)
 		stored := must.Get(store.Parse[store.AlertRule](must.Get(s.deps.Store.Get(t.Context(), store.KindAlertRule, "p99"))))
 		keeps := stored.WhenEnabled != nil && *stored.WhenEnabled == store.AlertText{Condition: "by route > 2s", Reason: "ours"}
@@ -116,6 +116,11 @@ func TestADisabledAlertRuleKeepsItsText(t *testing.T) {
 			t.Errorf("after %s, the database has %+v with %+v", c.condition, stored, stored.WhenEnabled)
 		}
 	}
+	const exported = `{"condition":"off","reason":"r","when_enabled":{"condition":"p95 > 2s","reason":"ours"}}`
+	if got := expect(t, send(t, s, "PUT", "/api/v1/alert-rules/own", asAdmin, exported), 201); !strings.Contains(got, "ours") {
+		t.Errorf("a disabled rule from an export became %s", got)
+	}
+	expect(t, send(t, s, "PUT", "/api/v1/alert-rules/odd", asAdmin, strings.Replace(exported, "p95 >", "p95", 1)), 422)
 }
 
 func TestAnAlertRuleThatCannotFireIsSaidTo(t *testing.T) {

@@ -80,6 +80,12 @@ func (g *Group) prepareRule(c *api.Call, name string, r *store.AlertRule) error 
 		r.WhenEnabled = nil
 		return g.checkCondition(c, name, r.Condition)
 	}
+	if given := r.WhenEnabled; given != nil { // as from an export
+		if _, err := conf.ParseAlertRule(name, given.Condition); err != nil {
+			return api.BadMember("#/when_enabled/condition", api.AsSentence(err))
+		}
+		return nil
+	}
 	r.WhenEnabled = text
 	if !exists { // a misspelt name would leave the intended rule enabled
 		return api.BadMember("#/condition", fmt.Sprintf(

@@ -70,9 +70,9 @@ components:
         reason: {type: string, pattern: '\S', maxLength: 1000, description: why this is needed.}
         when_enabled:
           type: object
-          description: Only in responses. The stored rule that the condition off has replaced.
+          description: The text of a rule whose condition is off. By default, it is the stored rule that off replaces.
           required: [condition, reason]
           additionalProperties: false
-          properties: {condition: {type: string}, reason: {type: string}}
+          properties: {condition: {type: string, maxLength: 256}, reason: {type: string, maxLength: 1000}}
         updated_at: {type: string, format: date-time}
         updated_by: {type: string}
