@@ -30,6 +30,7 @@ func TestOnlyAFormRefusesARaiseThatRaisesNothing(t *testing.T) {
 		{"", `"requests": 500`, "1h", "#/limit/requests"},
 		{"", `"requests": 5000, "per": "24h"`, "1h", "#/limit/requests"},
 		{"", `"requests": 25000, "per": "24h"`, "1h", ""},
+		{"", `"requests": 200, "per": "1m"`, "1h", "#/limit/requests"},
 		{`"requests": 5000`, `"requests": 500`, "30d", "#/limit/requests"},
 		{`"requests": 5000`, `"requests": 2000`, "30d", "#/limit/requests"},
 		{`"requests": 5000`, `"requests": 5000`, "1h", "#/limit/requests"},

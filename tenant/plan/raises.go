@@ -28,7 +28,7 @@ func (l *Limit) Shortfall(raise Override) Part {
 	concurrent := cmp.Compare(cmp.Or(is.Concurrent, math.MaxInt64), cmp.Or(was.Concurrent, math.MaxInt64))
 	lastsLonger := l.Raise != nil && raise.Until.After(l.Raise.Until)
 	switch {
-	case after.Raise != &raise:
+	case after.Raise != &raise, Size(is) < Size(was): // a smaller size rejects bursts, however short its window
 		return SizePart
 	case burst < 0:
 		return BurstPart

@@ -39,7 +39,7 @@ type RouteMode struct {
 
 // Lowered is a setting of a security rule that lets more attacks pass.
 type Lowered struct {
-	Setting  string              `json:"setting"` // mode or threshold
+	Setting  string              `json:"setting"` // mode, threshold or exclusion
 	Rule     store.SecurityRule  `json:"rule"`
 	Restored *store.SecurityRule `json:"restored,omitempty"` // the rule without that weakness; nil: nothing is left of it
 }
@@ -103,16 +103,19 @@ func (s settings) effectOf(r store.SecurityRule) (e effect) {
 // showModes responds with the modes in force. With the parameter "rule", it previews that rule's new mode instead.
 func (g *Group) showModes(c *api.Call) error {
 	s := settings{doc: g.InForce(), resolve: g.SettingOf}
+	m := Modes{Routes: []RouteMode{}, Idle: []string{}, Lowered: []Lowered{}}
 	for o, err := range c.Objects(store.Query{Kind: store.KindSecurityRule}) {
 		if err != nil {
 			return err
 		}
-		r, err := store.Parse[store.SecurityRule](o)
-		if err == nil && !r.Excludes() { // the gateway skips a rule that it cannot read, too
+		switch r, err := store.Parse[store.SecurityRule](o); {
+		case err != nil: // the gateway skips a rule that it cannot read, too
+		case !r.Excludes():
 			s.rules = append(s.rules, r)
+		case r.Tag != "" && r.Route == "" && r.Tenant == "" && r.Argument == "": // a whole class of attacks passes
+			m.Lowered = append(m.Lowered, Lowered{Setting: "exclusion", Rule: r})
 		}
 	}
-	m := Modes{Routes: []RouteMode{}, Idle: []string{}, Lowered: []Lowered{}}
 	planned := store.SecurityRule{
 		Name: c.Query("rule"), Route: c.Query("route"), Tenant: c.Query("tenant"), Mode: c.Query("mode"),
 	}

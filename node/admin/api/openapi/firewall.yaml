@@ -123,7 +123,7 @@ components:
             required: [setting, rule]
             additionalProperties: false
             properties:
-              setting: {enum: [mode, threshold]}
+              setting: {enum: [mode, threshold, exclusion]}
               rule: {$ref: "#/components/schemas/SecurityRule"}
               restored: {$ref: "#/components/schemas/SecurityRule"}
     FalseAlarm:

@@ -13,6 +13,8 @@ export type Schema<Name extends keyof components["schemas"]> = components["schem
 /** Why a call of the API failed (RFC 9457). */
 export class ApiError extends Error {
   override name = "ApiError";
+  /** Whether the call was a change that may have been made, although its response was lost. */
+  unconfirmed = false;
   constructor(
     /** 0: there was no response. */
     readonly status: number,

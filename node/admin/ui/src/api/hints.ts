@@ -25,6 +25,7 @@ const hints = [
   [/^(Has \d+) members;/, "$1 entries;"],
   [/^is not the next of a page.*/, "is out of date. Go to the first page."],
   [/narrow it with since and until/, "choose a shorter time range"],
+  [/^No tenant has the id (".*"), which resembles (the tenant \S+)\.$/, "The id $1 is new, and resembles $2."],
 ] as const;
 
 /** Rewrites an error or a warning of the API for somebody who has no terminal. */

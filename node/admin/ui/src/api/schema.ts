@@ -7005,7 +7005,7 @@ export interface components {
             /** Format: date-time */
             updated_at?: string;
             updated_by?: string;
-            /** @description Only in responses. The stored rule that the condition off has replaced. */
+            /** @description The text of a rule whose condition is off. By default, it is the stored rule that off replaces. */
             when_enabled?: {
                 condition: string;
                 reason: string;
@@ -7751,7 +7751,7 @@ export interface components {
                 restored?: components["schemas"]["SecurityRule"];
                 rule: components["schemas"]["SecurityRule"];
                 /** @enum {unknown} */
-                setting: "mode" | "threshold";
+                setting: "mode" | "threshold" | "exclusion";
             }[];
             routes: {
                 /**

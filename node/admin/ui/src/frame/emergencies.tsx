@@ -55,7 +55,11 @@ function Lowered({ all }: { all: Modes["lowered"] }) {
     <>
       {all.map((lowered) => {
         const { setting, rule: r } = lowered;
-        const says = setting === "threshold" ? `The firewall's threshold is raised to ${exact(r.threshold ?? 0)}` : `The firewall ${r.mode === "off" ? "is off" : "only reports attacks"}`;
+        const says = {
+          mode: `The firewall ${r.mode === "off" ? "is off" : "only reports attacks"}`,
+          threshold: `The firewall's threshold is raised to ${exact(r.threshold ?? 0)}`,
+          exclusion: `The firewall skips the rules with the tag ${r.tag ?? ""}`,
+        }[setting];
         return (
           <Measure key={`${setting} ${r.name ?? ""}`} action={may("admin") ? <Restore {...lowered} /> : view} title={<>{says} for <Scope of={r} /></>}>
             Set by <Person name={r.updated_by ?? ""} />{r.updated_at && <> at <Time at={r.updated_at} as="minute" /></>}. It
@@ -69,15 +73,17 @@ function Lowered({ all }: { all: Modes["lowered"] }) {
 
 function Restore({ setting, rule, restored }: Modes["lowered"][number]) {
   const name = rule.name ?? "";
+  const what = setting === "exclusion" ? "rules" : setting;
   const restore = async () => {
-    await writeRule(name, rule, restored, `Restored the ${setting} in the admin UI`);
-    toast(`Firewall ${setting} restored`);
+    await writeRule(name, rule, restored, `Restored the ${what} in the admin UI`);
+    toast(`Firewall ${what} restored`);
   };
-  const value = restored?.[setting];
+  const value = setting === "exclusion" ? undefined : restored?.[setting];
   return (
-    <Ask label={`Restore ${setting}`} title={`Restore the firewall's ${setting}?`} submit="Restore" run={restore}>
+    <Ask label={`Restore ${what}`} title={`Restore the firewall's ${what}?`} submit="Restore" run={restore}>
       <p>
-        {value ? <>The {setting} for <Scope of={rule} /> goes back to <strong>{value}</strong>.</>
+        {setting === "exclusion" ? <>The exclusion <code>{name}</code> is removed.</>
+          : value ? <>The {setting} for <Scope of={rule} /> goes back to <strong>{value}</strong>.</>
           : <>The rule <code>{name}</code> {restored ? `loses its ${setting}` : "is removed"}. The configuration and the other rules then set the {setting} for <Scope of={rule} />.</>}
       </p>
     </Ask>

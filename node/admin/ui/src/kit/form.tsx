@@ -37,6 +37,7 @@ export function Form({ submit, onSubmit, existing, onInput, onCancel, look = "ma
   const [busy, setBusy] = useState(false);
   const [sent, setSent] = useState<Record<string, string>>({});
   const submitOnce = useSubmit();
+  const unconfirmed = error instanceof ApiError && error.unconfirmed; // then only the same values can be sent again
   const edited = useRef(new Set<string>());
   const claimed = useRef(new Map<string, number>());
   const form = useRef<HTMLFormElement>(null);
@@ -74,13 +75,14 @@ export function Form({ submit, onSubmit, existing, onInput, onCancel, look = "ma
     }
   };
   const input = (event: Event) => {
+    if (error instanceof ApiError && error.exists) setError(undefined); // it was about other values
     edited.current.add((event.target as HTMLInputElement).name);
     if (form.current) onInput?.(valuesOf(form.current), wasEdited);
   };
   return (
     <Context.Provider value={{ faults, claim: claim.current }}>
       <form ref={form} onSubmit={send} onInput={input}>
-        {children}
+        <div class="fields" inert={unconfirmed}>{children}</div>
         {error && (faults.length === 0 || !faults.every(shown)) && <Failure error={error} />}
         {error instanceof ApiError && error.exists && existing && <div class="existing">{existing(sent)}</div>}
         <div class="buttons">

@@ -1,5 +1,5 @@
-import { useState } from "preact/hooks";
-import { responding } from "../api/client";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { ApiError, responding } from "../api/client";
 import { forBrowser } from "../api/hints";
 import { Submission } from "../api/submission";
 import { createStore, useStore } from "../store";
@@ -50,8 +50,18 @@ export function toastWarnings(response: Response): void {
 /** Returns the function that submits what a form or a button sends, so that a repeat changes nothing more. */
 export function useSubmit(): (send: () => unknown) => Promise<void> {
   const [submission] = useState(() => new Submission());
+  const lost = useRef(false);
+  useEffect(() => () => { // a form goes when its row does, or when its user gives up
+    if (lost.current) show("The gateway did not confirm your change, and may have made it. Check that before you make it again.", "warning");
+  }, []);
   return async (send) => {
-    if (await attempt(submission, send)) show(firstSucceeded, "warning");
+    lost.current = false;
+    try {
+      if (await attempt(submission, send)) show(firstSucceeded, "warning");
+    } catch (error) {
+      lost.current = error instanceof ApiError && error.unconfirmed;
+      throw error;
+    }
   };
 }
 

@@ -8,6 +8,7 @@ import { EndsOverlap, hasEnded, Secret, useNewKey } from "../kit/new-key";
 import { exact, whole } from "../kit/numbers";
 import { Time } from "../kit/time";
 import { toast } from "../kit/toast";
+import { networksIn } from "../kit/networks";
 import { api, asSeen, ok, type Schema } from "./api";
 import { perWords } from "./limits";
 import { Section } from "./section";
@@ -106,7 +107,7 @@ function Create({ permissions, header, close }: StepProps & { permissions: reado
       permissions: permissions.filter((p) => values[`permission ${p}`]),
       for: values.for === "" ? undefined : values.for,
       limit: values.requests ? { requests: whole(values.requests), per: values.per } : undefined,
-      addresses: values.addresses ? values.addresses.split(/[\s,]+/).filter(Boolean) : undefined,
+      addresses: values.addresses ? networksIn(values.addresses) : undefined,
     },
   })));
   return (

@@ -8,7 +8,7 @@ export interface Change {
 }
 
 /** Members that are not part of the decision, or that the entry shows elsewhere. */
-const bookkeeping = new Set(["revision", "updated_at", "updated_by", "created_at", "created_by", "id", "display_name", "by", "at", "since"]);
+const bookkeeping = new Set(["revision", "updated_at", "updated_by", "created_at", "created_by", "id", "display_name", "by", "at", "since", "hits"]);
 
 /** The labels of members in the forms, where they are not the name with a capital letter. */
 const labels: Record<string, string> = {
@@ -38,8 +38,9 @@ function labelOf(name: string): string {
 
 /** The differences between two bodies, member by member. "" stands for an absent member. */
 export function changes(before: unknown, after: unknown, reason?: string): Change[] {
-  const was = flat(before as Json, reason);
-  const is = flat(after as Json, reason);
+  const shown = before && after ? undefined : reason; // a reason that has changed needs both of its values
+  const was = flat(before as Json, shown);
+  const is = flat(after as Json, shown);
   return [...new Set([...was.keys(), ...is.keys()])]
     .map((label) => ({ label, before: was.get(label) ?? "", after: is.get(label) ?? "" }))
     .filter((c) => c.before !== c.after || c.label.startsWith("Settings › ")); // a secret that has changed looks the same

@@ -70,7 +70,8 @@ export function deed({ action, kind = "", before, after }: Operation, named: boo
   if (path.endsWith("tenants:change") && (before ?? after)) return `${after ? "Set" : "Delete"} ${nounOf(kind)}`;
   const own = /:([a-z_-]+)$/.exec(path)?.[1] ?? /\}\/([a-z-]+)$/.exec(path)?.[1];
   const thing = nounOf(kind || (path.split("/")[3] ?? "").replace(/:.*/, ""));
-  return capital(`${own?.replaceAll("-", " ") ?? verbs[method] ?? action} ${thing}`);
+  const verb = method === "POST" && before && after ? "change" : verbs[method];
+  return capital(`${own?.replaceAll("-", " ") ?? verb ?? action} ${thing}`);
 }
 
 const irregular: Record<string, string> = { set: "set", send: "sent" };

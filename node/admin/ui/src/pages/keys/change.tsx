@@ -1,5 +1,6 @@
 import { api, asSeen, ok } from "../../api/client";
 import { Dialog, Field, Form, toast, useOpened } from "../../kit";
+import { networksIn } from "../../kit/networks";
 import { EndsOverlap, Secret, useNewKey } from "../../kit/new-key";
 import { TenantField } from "../tenants/field";
 import { TenantNameAndId } from "../tenants/name";
@@ -27,7 +28,7 @@ export function NewKey({ tenant, onClose }: { tenant?: string | undefined; onClo
   const { made, waiting, receive } = useNewKey<Key>();
   if (made) return <KeyText of={made} title={`Key for ${made.name}`} onClose={onClose} />;
   const create = async (v: Record<string, string>) => {
-    const [permissions, routes, addresses, limit] = [words(v.permissions), words(v.routes, /[,\n]+/), words(v.addresses), limitOf(v)];
+    const [permissions, routes, addresses, limit] = [words(v.permissions), words(v.routes, /[,\n]+/), networksIn(v.addresses ?? ""), limitOf(v)];
     await receive(ok(api.POST("/api/v1/keys", {
       body: {
         tenant: v.tenant ?? "", name: v.name ?? "",

@@ -46,7 +46,7 @@ export function BanDialog({ onClose, ...live }: DialogProps & { chosen?: readonl
     setMade(created);
   };
   const others = () => banned.map((target) => <Existing key={target} kind="ban" target={target} onChange={setChanging} />);
-  if (changing) return <Change kind="ban" of={changing} onClose={made ? () => setChanging(undefined) : onClose} />;
+  if (changing) return <Change kind="ban" of={changing} except={except} onClose={made ? () => setChanging(undefined) : onClose} />;
   if (exempting) return <ExceptionDialog targets={[exempting]} ban={made?.[0]?.target} onClose={() => setExempting(undefined)} />;
   if (made) {
     return (

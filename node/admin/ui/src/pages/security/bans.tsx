@@ -125,8 +125,7 @@ function Targets({ kind, onTargets, onClose }: { kind: Kind; onTargets: (targets
   return (
     <Dialog title={ban ? "New ban" : "New ban exception"} onClose={onClose}>
       <Form submit="Next" onCancel={onClose} onSubmit={async ({ target = "" }) => {
-        // Only lists of addresses are split within a line: other values may have commas and spaces.
-        const texts = target.split("\n").flatMap((line) => (line.includes("=") ? line : line.split(/[\s,;]+/))).map((t) => t.trim()).filter(Boolean);
+        const texts = target.split("\n").flatMap(targetsIn).map((t) => t.trim()).filter(Boolean);
         if (texts.length === 0) throw new ApiError(422, "No target", "Enter a target, such as 203.0.113.0/24.");
         const would = await Promise.all(texts.map((text) => tryEntry(kind, text)));
         onTargets([...new Set(would.map((b) => b.target))]);
@@ -137,6 +136,13 @@ function Targets({ kind, onTargets, onClose }: { kind: Kind; onTargets: (targets
       </Form>
     </Dialog>
   );
+}
+
+/** Splits a list of addresses, or of one kind such as tenant=a, tenant=b. Other values may have commas and spaces. */
+function targetsIn(line: string): string[] {
+  const kind = /^\s*(\w+=)/.exec(line)?.[1];
+  if (!line.includes("=")) return line.split(/[\s,;]+/);
+  return kind && !line.includes(" and ") ? line.split(new RegExp(`[\\s,;]+(?=${kind})`)) : [line];
 }
 
 function banCount(bans: readonly Ban[]): string {

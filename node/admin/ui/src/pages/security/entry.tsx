@@ -66,25 +66,26 @@ export function Existing({ kind, target, onChange }: { kind: Kind; target: strin
 }
 
 /** Changes the end or the reason of an entry. A ban of the detector or the configuration stays, beside a new one. */
-export function Change({ kind, of, onClose }: { kind: Kind; of: Entry; onClose: () => void }) {
+export function Change({ kind, of, except = [], onClose }: { kind: Kind; of: Entry; except?: readonly string[]; onClose: () => void }) {
   const e = useOpened(of);
   const replaces = e.source === "operator";
   const save = async ({ for: length, reason = "" }: Record<string, string>) => {
     const headers = asSeen(e.revision);
     const body = { target: e.target, reason, ...(length ? { for: length } : { until: e.until }) };
-    if (kind === "ban") await api.POST("/api/v1/bans", { headers, body: { ...body, action: replaces ? e.action : "block" } });
+    if (kind === "ban") await api.POST("/api/v1/bans", { headers, body: { ...body, except: [...except], action: replaces ? e.action : "block" } });
     else await api.POST("/api/v1/allowances", { headers, body });
     toast(kind === "ban" ? `Ban of ${e.target} saved` : `Exception for ${e.target} saved`);
     onClose();
   };
-  const keepsEnd = replaces && !e.bans;
   return (
     <Dialog title={replaces ? `Change ${kind}` : "Add your own ban"} onClose={onClose}>
       <Form submit="Save" onSubmit={save} onCancel={onClose}>
         <p class="target"><Target of={e.target} /></p>
         <p><Facts of={e} /></p>
         {!replaces && <p>That ban stays. Yours rejects every matching request with 403, also those of verified callers.</p>}
-        <Field label="Duration" name="for" options={keepsEnd ? [["", "Keep the end"], ...lengths] : lengths} value={keepsEnd ? "" : "1h"} help="From now." />
+        {e.bans && <p>Once saved, it no longer follows its ban.</p>}
+        {except.map((target) => <p key={target}><Target of={target} /> will be exempt until the ban ends.</p>)}
+        <Field label="Duration" name="for" options={replaces ? [["", "Keep the end"], ...lengths] : lengths} value={replaces ? "" : "1h"} help="From now." />
         <Field label="Reason" name="reason" value={replaces ? e.reason : ""} required />
       </Form>
     </Dialog>

@@ -2,6 +2,7 @@ import { useState } from "preact/hooks";
 import { useQuery } from "../../address";
 import { api, asSeen, ok, type Schema } from "../../api/client";
 import { Ask, Badge, Dialog, Empty, exact, Field, Filters, Find, Form, Icon, Loaded, Table, Time, toast, useLoad } from "../../kit";
+import { networksIn } from "../../kit/networks";
 import { may } from "../../session";
 import { Person } from "../operators/person";
 
@@ -35,7 +36,7 @@ export function Lists() {
 function Edit({ list, onEdit, onClose }: { list: List | undefined; onEdit: (list: List) => void; onClose: () => void }) {
   const save = async (v: Record<string, string>) => {
     const name = list?.name ?? v.name ?? "";
-    const networks = (v.networks ?? "").split(/[\s,;]+/).filter(Boolean);
+    const networks = networksIn(v.networks ?? "");
     await api.PUT("/api/v1/address-lists/{name}", {
       params: { path: { name } }, headers: asSeen(list?.revision),
       body: { action: v.action as List["action"], networks, reason: v.reason ?? "", ...(v.route && { route: v.route }) },

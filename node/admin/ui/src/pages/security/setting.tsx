@@ -3,11 +3,13 @@ import { api, ApiError, ok } from "../../api/client";
 import { Dialog, exact, Field, Form, Loaded, useLoad, useOpened, whole } from "../../kit";
 import { TenantField } from "../tenants/field";
 import { TenantName } from "../tenants/name";
-import { changeRule, checkRule, freeName, isSetting, type Mode, type Modes, type StoredRule } from "./stored";
+import { changeRule, checkRule, fetchRules, freeName, isSetting, type Mode, type Modes, type StoredRule } from "./stored";
 
 const choices = [
   ["block", "Block: reject attacks with 403"], ["detect", "Detect: only report attacks"], ["off", "Off: inspect nothing"],
 ] as const;
+
+const sameScope = (r: StoredRule, other: StoredRule) => isSetting(r) && r.route === other.route && r.tenant === other.tenant;
 
 interface Props {
   rules: readonly StoredRule[];
@@ -28,8 +30,7 @@ export function Setting({ edited, onClose, ...live }: Props) {
   /** The rule that is replaced, and the one that replaces it. */
   const plan = (wanted: StoredRule): [StoredRule | undefined, StoredRule & { name: string }] => {
     if (edited) return [edited, { ...wanted, name: edited.name ?? "" }];
-    const sameScope = (r: StoredRule) => isSetting(r) && r.route === wanted.route && r.tenant === wanted.tenant;
-    const was = rules.filter(sameScope).toSorted((a, b) => ((a.name ?? "") < (b.name ?? "") ? -1 : 1)).at(-1); // the last name wins
+    const was = rules.filter((r) => sameScope(r, wanted)).toSorted((a, b) => ((a.name ?? "") < (b.name ?? "") ? -1 : 1)).at(-1); // the last name wins
     const name = was?.name ?? freeName(rules, ["mode", wanted.tenant, wanted.route]);
     return [was, { ...wanted, name, mode: wanted.mode ?? was?.mode, threshold: wanted.threshold ?? was?.threshold }];
   };
@@ -37,6 +38,9 @@ export function Setting({ edited, onClose, ...live }: Props) {
     if (!mode && !threshold) throw new ApiError(422, "Nothing to set", "Choose a mode, or enter a threshold.");
     const body = { ...given, threshold: threshold ? whole(threshold) : undefined, reason };
     const [was, next] = plan({ ...body, tenant: (await checkRule(rules, body)).tenant });
+    // The precondition guards only the rule's name, and a script may have given this scope a rule with another.
+    const unseen = (await fetchRules(null)).find((r) => r.name !== next.name && sameScope(r, next) && !rules.some((seen) => seen.revision === r.revision));
+    if (unseen) throw new ApiError(412, "Changed meanwhile", `Somebody has just made this setting, in the rule ${unseen.name ?? ""}. Close this dialog to see it.`);
     await changeRule(next.name, was, next, "Security rule saved");
     onClose();
   };
@@ -53,7 +57,7 @@ export function Setting({ edited, onClose, ...live }: Props) {
           <TenantField value={tenant} onInput={setTenant} help="Leave blank for all." />
         </div>
         {replaced && !edited && <p>This changes the rule <code>{replaced.name}</code>, whose reason is “<bdi>{replaced.reason}</bdi>”.</p>}
-        {mode && <Effect rule={planned} />}
+        {(mode || edited?.mode) && <Effect rule={planned} />}
         <Field label="Threshold" name="threshold" type="whole" value={edited?.threshold}
           help={`The score from which a request is an attack. Leave blank to ${edited ? "set none" : "keep it"}.`} />
         <Field label="Reason" name="reason" value={edited?.reason} required />
@@ -71,8 +75,8 @@ export function NoExpiry() {
 function Effect({ rule: { name: rule, mode, route, tenant } }: { rule: StoredRule }) {
   const effect = useLoad((signal) => ok(api.GET("/api/v1/waf:modes", { params: { query: { rule, mode, route, tenant } }, signal })), [rule, mode, route, tenant]);
   const outcome = (r: Modes["routes"][number]) => {
-    if (r.mode !== mode) return `Stays ${r.mode}, because another setting takes precedence`;
-    return r.before === mode ? `Stays ${mode}` : `Changes from ${r.before ?? ""} to ${mode}`;
+    if (mode && r.mode !== mode) return `Stays ${r.mode}, because another setting takes precedence`;
+    return r.before === r.mode ? `Stays ${r.mode}` : `Changes from ${r.before ?? ""} to ${r.mode}`;
   };
   return (
     <section class="hits" aria-label="Effect">

@@ -7,7 +7,7 @@ export type Mode = NonNullable<StoredRule["mode"]>;
 
 export const isSetting = (r: StoredRule) => r.rule === undefined && r.tag === undefined;
 
-export async function fetchRules(signal: AbortSignal): Promise<StoredRule[]> {
+export async function fetchRules(signal: AbortSignal | null): Promise<StoredRule[]> {
   const query = { limit: 1000, sort: "-updated" }; // there are 500 at most
   return (await ok(api.GET("/api/v1/security-rules", { params: { query }, signal }))).items;
 }

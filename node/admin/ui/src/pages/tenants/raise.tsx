@@ -3,7 +3,7 @@ import type { Range } from "../../address";
 import { api, asSeen, effective, ok, type Schema } from "../../api/client";
 import { Ask, Dialog, Field, Form, Time, toast, useLoad, useOpened, whole, type Load } from "../../kit";
 import { may } from "../../session";
-import { budgetOf, LimitFields, limitOf, limitWords, unlimited } from "../tiers/limit";
+import { budgetOf, LimitFields, limitOf, limitWords, unlimited, rateIn } from "../tiers/limit";
 import { limitTitle, presentWords } from "./amounts";
 import { useTenantName } from "./name";
 import { draft, onlyEffects, PatchPreview, Preview } from "./preview";
@@ -136,7 +136,7 @@ export function RaiseLimit(props: RaiseProps) {
 /** A burst with the rate that was typed, and a size that has grown as much. */
 function burstAt(typed: string, { rate, size }: Schema<"Burst">): Schema<"Burst"> {
   const [was = "", unit = "s"] = rate.split("/");
-  const next = String(whole(typed) || typed).replace(",", ".").replace(/^[\d.]+$/, `$&/${unit}`);
+  const next = rateIn(typed, unit);
   return { rate: next, size: size && Math.ceil(size * Math.max(parseFloat(next) / Number(was) || 1, 1)) };
 }
 

@@ -56,7 +56,7 @@ export function RejectionCauses({ tenant, range, rejections, applied, onRaise }:
                 {rejections.sample && "At least "}<strong>{exact(r.requests)}</strong> rejected by{" "}
                 {other ?? <strong>{causeTitle(r, of)}</strong>}.{" "}
                 {!other && i < detailed && <Last key={`${tenant} ${within}`} tenant={tenant} range={range} cause={r} />}
-                {of && <small class="below">The limit is now {of.raise && "raised to "}{partWords(r, of)}.</small>}
+                {of && <small class="below">The limit is now {of.raise && (r.part !== "burst" || of.present.burst) && "raised to "}{partWords(r, of)}.</small>}
               </div>
               {of && onRaise && !until && offerFor(r, of) && may("operator") && (
                 <button type="button" class="link" aria-label={`Raise ${causeTitle(r, of)}`} onClick={() => onRaise(r)}>Raise</button>

@@ -98,7 +98,7 @@ export function OneTenant({ id }: { id: string }) {
             <button type="button" class={main === "limits" ? "main" : undefined} disabled={!t} onClick={() => setDoing("limits")}>Change limits</button>
             <button type="button" disabled={!t} onClick={() => raise(nextCause)}>Raise temporarily</button>
             {t?.suspended ? <Resume id={id} tenant={t} label="Resume" />
-              : <button type="button" onClick={() => setDoing("suspend")}>Suspend</button>}
+              : <button type="button" onClick={(e) => e.detail < 2 && setDoing("suspend") /* not the second click on Resume */}>Suspend</button>}
           </div>
         )}
       </header>

@@ -105,7 +105,13 @@ export function BurstFields({ pointer, burst }: { pointer: string; burst: Limit[
 /** Reads the values of BurstFields. A rate without a unit is per second. undefined: there is no burst limit. */
 export function burstOf({ burst_rate: rate, burst_size: size }: Record<string, string>): Limit["burst"] {
   if (!rate) return undefined;
-  return { rate: rate.replace(/^[\d.]+$/, "$&/s"), ...(size && { size: whole(size) }) };
+  return { rate: rateIn(rate), ...(size && { size: whole(size) }) };
+}
+
+/** Reads a rate, such as 1.000, 0,5 or 30/m. Without a unit of time it has the given one. */
+export function rateIn(typed: string, unit = "s"): string {
+  const [number = "", per = unit] = typed.split("/").map((part) => part.trim());
+  return `${(/^[1-9]/.test(number) && whole(number)) || number.replace(",", ".")}/${per}`;
 }
 
 /** Reads the values of LimitFields. undefined: no limit is given. */

@@ -113,7 +113,7 @@ export function ChangeTierLimit({ tier, index, onClose, onDone }: ChangeLimitPro
   const draft = typed ? draftOf(() => changed({ ...typed, per })) : was;
   return (
     <Dialog title={was ? `Edit ${was.name ?? "quota"} of ${name}` : `Add a limit to ${name}`} onClose={onClose}>
-      <Form submit="Save" onSubmit={(values) => replace([changed(values)])} onInput={setTyped} onCancel={onClose}>
+      <Form submit="Save" onSubmit={(values) => (typed ? replace([changed(values)]) : onClose())} onInput={setTyped} onCancel={onClose}>
         {!was && <Field label="Name" name="name" pointer={`${at}/name`} required autoFocus placeholder="monthly" help="Shown in headers, logs and usage reports." />}
         {index > 0 && <KindFields pointer={at} limit={was} shadow={shadow} />}
         {index > 0 && (!perUser || now.unit) && (
