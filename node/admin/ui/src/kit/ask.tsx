@@ -1,8 +1,10 @@
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { ApiError } from "../api/client";
 import { Dialog } from "./dialog";
 import { Form } from "./form";
 import { useOpened } from "./submit";
+import { toastError } from "./toast";
 
 interface AskProps {
   /** The button that leads to the question: Delete list. */
@@ -31,13 +33,30 @@ export function Ask({ label, look, ...question }: AskProps) {
 
 function Question({ onClose, ...live }: Omit<AskProps, "label" | "look"> & { onClose: () => void }) {
   const { title, submit, run, children } = useOpened(live);
-  const confirm = async () => {
-    await run();
+  // A question goes with its row, when somebody else changes that. It must not look as if it had been carried out.
+  const state = useRef({ settled: false, gone: false }).current;
+  useEffect(() => () => {
+    state.gone = true;
+    if (!state.settled) toastError("What you were asked about has changed meanwhile, so nothing was done.");
+  }, [state]);
+  const close = () => {
+    state.settled = true;
     onClose();
   };
+  const confirm = async () => {
+    state.settled = true;
+    try {
+      await run();
+      onClose();
+    } catch (error) {
+      state.settled = error instanceof ApiError && error.passing; // it may have been done, which the form says
+      if (state.gone) toastError(error);
+      throw error;
+    }
+  };
   return (
-    <Dialog title={title} onClose={onClose}>
-      <Form submit={submit} look="danger" onSubmit={confirm} onCancel={onClose}>{children}</Form>
+    <Dialog title={title} onClose={close}>
+      <Form submit={submit} look="danger" onSubmit={confirm} onCancel={close}>{children}</Form>
     </Dialog>
   );
 }

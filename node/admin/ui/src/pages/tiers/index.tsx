@@ -108,7 +108,10 @@ function ChangeTier({ tier, onClose, onDone, onEdit }: TierProps & { onEdit: (ex
   const draft = typed ? draftOf(() => changed(typed)) : first;
   const sameWindow = windowWords(draft?.per) === windowWords(first.per); // the use of another window says nothing
   const save = async (values: Record<string, string>) => {
-    if (!typed) return onClose(); // a copy in the database would no longer follow the file
+    if (!typed) { // a copy in the database would no longer follow the file
+      onClose();
+      return;
+    }
     const name = tier.name ?? values.name ?? "";
     await saveTier(name, tier, [changed(values), ...others], values.notes);
     onDone(tier.name ? `${name} updated` : `${name} created`);
