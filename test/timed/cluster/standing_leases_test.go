@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"net/http"
 	"testing"
+	"time"
 
 	"sluice/internal/issuer"
+	"sluice/internal/must"
 	"sluice/internal/testkit"
 	"sluice/test/internal/drill"
 	"sluice/test/internal/issuers"
@@ -23,11 +25,29 @@ type monthlyTenants struct {
 	admitted []int
 }
 
-func newMonthlyTenants(t *testing.T, f *drill.Cluster, n int) *monthlyTenants {
-	m := &monthlyTenants{Cluster: f, admitted: make([]int, n)}
-	for i := range n {
-		claims := issuer.Claims{Tenant: fmt.Sprint("tenant-", i), Tier: "monthly", Subject: "s"}
-		m.bearers = append(m.bearers, testkit.Bearer(issuers.Token(t, f.Issuer, claims)))
+// upgradedTenants returns two tenants that had standing leases while all nodes were upgraded.
+//
+// A node waits only 40 ms for the authority to take its leases back, and strict writes off the rest. So an upgrade that
+// a busy machine has slowed down that much is repeated with other tenants.
+func upgradedTenants(t *testing.T, f *drill.Cluster) (m *monthlyTenants) {
+	const tenants, giveBackWithin = 2, 40 * time.Millisecond
+	for round := range 5 {
+		m = &monthlyTenants{Cluster: f, admitted: make([]int, tenants)}
+		for i := range tenants {
+			claims := issuer.Claims{Tenant: fmt.Sprintf("tenant-%d-%d", round, i), Tier: "monthly", Subject: "s"}
+			m.bearers = append(m.bearers, testkit.Bearer(issuers.Token(t, f.Issuer, claims)))
+		}
+		m.request(100)
+		drill.UpgradeAll(t, f)
+		var longest time.Duration
+		for _, node := range f.Nodes {
+			line := fmt.Sprintf(`"generation":%d,.*"decisions_paused":"([^"]+)"`, round+2)
+			longest = max(longest, must.Get(time.ParseDuration(node.WaitOutput(line, testkit.Timeout)[1])))
+		}
+		if longest < giveBackWithin {
+			break
+		}
+		t.Logf("a node has paused for %v", longest)
 	}
 	return m
 }
@@ -66,10 +86,7 @@ func (m *monthlyTenants) wantExactQuotas() {
 func TestUpgradesCostNoQuota(t *testing.T) {
 	t.Parallel()
 	f := drill.Start(t, drill.Options{Nodes: 3, Partition: "strict", More: monthlyTier})
-	tenants := newMonthlyTenants(t, f, 2)
-	tenants.request(100)
-	drill.UpgradeAll(t, f)
-	tenants.wantExactQuotas()
+	upgradedTenants(t, f).wantExactQuotas()
 }
 
 // Redis has the only record of what was used before all nodes were restarted. One tenant sends nothing between the
@@ -77,9 +94,7 @@ func TestUpgradesCostNoQuota(t *testing.T) {
 func TestQuotasOutlastARestartOfAllNodesAndThenRedis(t *testing.T) {
 	t.Parallel()
 	f := drill.Start(t, drill.Options{Nodes: 3, Redis: true, Partition: "strict", More: monthlyTier})
-	tenants := newMonthlyTenants(t, f, 2)
-	tenants.request(100)
-	drill.UpgradeAll(t, f)
+	tenants := upgradedTenants(t, f)
 	tenants.request(100)
 	for _, m := range f.Nodes {
 		m.Stop()
