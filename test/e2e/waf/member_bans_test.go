@@ -3,6 +3,8 @@ package waf
 import (
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -55,8 +57,18 @@ func TestCountsAndBansOfMembersWorkBesideTheLastRelease(t *testing.T) {
 		t.Errorf("the exception has outlasted its ban: %s", list)
 	}
 
-	// One attack is too few for a finding of the released node, unless it adds those that the other has seen.
-	curl(t, released, attack, as("acme", "eve")...)
-	attackUntilBanned(as("acme", "eve"))
-	gateways.SecurityLine(t, released, `"rule":"attacks","target":"tenant=acme and subject=eve"`)
+	// One attack is too few for a finding of the released node, unless it adds those that the other has seen. It finds
+	// nothing if the other's ban arrives before the last counts, so further subjects try.
+	subjects := 0
+	testkit.Eventually(t, testkit.Timeout, func() error {
+		subjects++
+		eve := as("acme", fmt.Sprint("eve-", subjects))
+		curl(t, released, attack, eve...)
+		attackUntilBanned(eve)
+		log, err := os.ReadFile(filepath.Join(released.Dir, "data/security.log"))
+		if !strings.Contains(string(log), `"rule":"attacks","target":"tenant=acme and subject=eve-`) {
+			return fmt.Errorf("the released node has found none of %d subjects (%v)", subjects, err)
+		}
+		return nil
+	})
 }
