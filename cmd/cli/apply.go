@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/internal/resources"
 )
@@ -158,6 +159,9 @@ func planChanges(cmd *cobra.Command, t *Target, want *policyFile) (*applyPlan, e
 	}
 	p := &applyPlan{kept: keepRunTimeSettings(now, want)}
 	for name, rule := range want.AlertRules {
+		if rule["condition"] != conf.AlertOff {
+			delete(rule, "when_enabled")
+		}
 		if rule["when_enabled"] == nil { // the gateway keeps the text of a rule that stays off
 			delete(now.file.AlertRules[name], "when_enabled")
 		}

@@ -140,7 +140,7 @@ func TestDryRunsWriteNothing(t *testing.T) {
 		{"PUT", "/api/v1/tiers/silver?dry_run=please", `{"requests":5}`, 422},
 		{"POST", "/api/v1/keys?dry_run=true", `{"name":"ci","tenant":"acme"}`, 200},
 		{"POST", "/api/v1/bans?dry_run=True", `{"target":"203.0.113.7","for":"1h","reason":"scan"}`, 200},
-		{"DELETE", "/api/v1/tiers/gold?dry_run=true", "", 200},
+		{"DELETE", "/api/v1/tiers/gold?dry_run=true", "", 204},
 		{"DELETE", "/api/v1/bypasses/any?dry_run=true", "", 422},
 		{"PUT", "/api/v1/tiers/silver?dry-run=true", `{"requests":5}`, 422},
 	} {

@@ -44,7 +44,7 @@ func aFormReplacesOnlyTheTierOfTheFileThatItHasSeen(t *testing.T, s *fixture) {
 	expect(t, with(t, s, "PUT", path, asAdmin, body, `If-Match: "file-0"`), 412)
 	expect(t, with(t, s, "PUT", path, asAdmin, body, "If-Match: "+seen.ETag), 201)
 	expect(t, with(t, s, "PUT", path, asAdmin, body, "If-Match: "+seen.ETag), 412)
-	if got := expect(t, ask(t, s, "DELETE", path+"?dry_run=true", asAdmin), 200); !strings.Contains(got, `"source": "file"`) {
+	if got := expect(t, ask(t, s, "DELETE", path+"?dry_run=true&effects=true", asAdmin), 200); !strings.Contains(got, `"source": "file"`) {
 		t.Error(got)
 	}
 	expect(t, ask(t, s, "DELETE", path, asAdmin), 204)

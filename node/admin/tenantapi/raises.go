@@ -58,6 +58,10 @@ func checkGivesMore(c *api.Call, kind string, l *plan.Limit, raise plan.Override
 	if size.Budget != 0 {
 		at = "#/limit/budget"
 	}
+	if plan.Window(size) < plan.Window(l.Present) && plan.Size(size) < plan.Size(l.Present) {
+		return api.BadMember(at, "Must not be below the present "+plan.SizeText(l.Present)+
+			", even in a shorter window, or it could reject a burst that passes now.")
+	}
 	return api.BadMember(at,
 		"Must allow more than the present "+plan.SizeText(l.Present)+". It is the new limit, not an addition.")
 }

@@ -211,7 +211,7 @@ func (g *Group) tierBefore(c *api.Call, name string) (_ Tier, exists bool) {
 	return was, exists
 }
 
-// tierRemoval is the response to a dry run of [Group.deleteTier].
+// tierRemoval is the effect of a dry run of [Group.deleteTier].
 type tierRemoval struct {
 	FileTier *Tier `json:"file_tier,omitempty"` // it applies again
 }
@@ -240,9 +240,15 @@ func (g *Group) deleteTier(c *api.Call, name string, match int64) error {
 	if !c.DryRun {
 		return c.Remove(store.KindTier, name, match)
 	}
+	if err := c.CheckRevision(store.KindTier, name, match); err != nil {
+		return err
+	}
+	if !api.IsTrue(c.Query("effects")) {
+		return c.NoContent()
+	}
 	var removal tierRemoval
 	if inFile {
 		removal.FileTier = new(tierOfFile(name, ofFile))
 	}
-	return c.Result(removal, c.CheckRevision(store.KindTier, name, match))
+	return c.OK(removal)
 }

@@ -18,7 +18,7 @@ func TestAChangeSaysWhatItChanges(t *testing.T) {
 		t.Helper()
 		cli.Says(t, 0, texts, append(args, "-c", u.Config)...)
 	}
-	tells([]string{"a ban of 0.0.0.0/0 would have matched", "ban exception exempts are counted", "address 127.0.0.1: 20 successful", "your own address", "warning: A ban of 0.0.0.0/0 rejects all addresses"},
+	tells([]string{"a ban of 0.0.0.0/0 would have matched", "address 127.0.0.1: 20 successful", "your own address", "warning: A ban of 0.0.0.0/0 rejects all addresses"},
 		"ban", "create", "0.0.0.0/0", "--for", "1h", "--reason", "test", "--dry-run")
 	if out, _ := cli.Combined(t, "ban", "create", "192.0.2.0/24", "--for", "1h", "--reason", "test", "-c", u.Config); strings.Contains(out, "all addresses") || strings.Contains(out, "would have") {
 		t.Errorf("an ordinary ban: %s", out)

@@ -305,5 +305,6 @@ func (e *emergency) captureAPayload(t *testing.T) {
 
 	visit(e.Page, "/ui/captures")
 	e.Click("End")
+	e.Click("End capture")
 	e.Sees("No capture is running")
 }

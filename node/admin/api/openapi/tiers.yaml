@@ -55,9 +55,10 @@ paths:
         - *name
         - {$ref: "#/components/parameters/ifMatch"}
         - {name: dry_run, in: query, description: "true: only check that the tier can be deleted.", schema: {type: boolean}}
+        - {name: effects, in: query, description: "true: a dry run returns what would apply afterwards.", schema: {type: boolean}}
       responses:
         "200":
-          description: The result of a dry run. file_tier is the tier of the configuration that would apply again.
+          description: The effect of a dry run. file_tier is the tier of the configuration that would apply again.
           content:
             application/json:
               schema: {type: object, additionalProperties: false, properties: {file_tier: {$ref: "#/components/schemas/Tier"}}}

@@ -6277,6 +6277,8 @@ export interface paths {
                 query?: {
                     /** @description true: only check that the tier can be deleted. */
                     dry_run?: boolean;
+                    /** @description true: a dry run returns what would apply afterwards. */
+                    effects?: boolean;
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
                 };
@@ -6291,7 +6293,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The result of a dry run. file_tier is the tier of the configuration that would apply again. */
+                /** @description The effect of a dry run. file_tier is the tier of the configuration that would apply again. */
                 200: {
                     headers: {
                         [name: string]: unknown;

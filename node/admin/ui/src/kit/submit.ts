@@ -9,8 +9,9 @@ export async function attempt(submission: Submission, send: () => unknown): Prom
     return await submission.run(send);
   } catch (error) {
     if (!(error instanceof ApiError) || !submission.unconfirmed) throw error;
-    error.unconfirmed = [0, 502, 504].includes(error.status); // the last two are a balancer's
-    if (error.unconfirmed) error.message = "The gateway did not respond, and may have made the change. You can try again: it will not be made twice.";
+    const isLost = [0, 502, 504].includes(error.status); // the last two are a balancer's
+    error.unconfirmed = isLost || (repeats && error.passing);
+    if (isLost) error.message = "The gateway did not respond, and may have made the change. You can try again: it will not be made twice.";
     // Another node, or this one after a restart, does not know the first attempt, and only sees its result.
     else if (repeats && [404, 412].includes(error.status)) error.message = `Your first attempt has probably succeeded. Nothing more was changed. ${error.message}`;
     throw error;

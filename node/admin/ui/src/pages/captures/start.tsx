@@ -2,6 +2,7 @@ import { api, asSeen, ok, onlyNew, type Schema } from "../../api/client";
 import { Dialog, Field, Form, toast, useOpened } from "../../kit";
 import { RouteField } from "../security/scope";
 import { TenantField } from "../tenants/field";
+import { statusIn } from "../requests/conditions";
 
 const lengths = [["15m", "15 minutes"], ["1h", "1 hour"], ["6h", "6 hours"], ["24h", "1 day"], ["7d", "7 days"]] as const;
 const samples = [["1", "All"], ["0.1", "One in 10"], ["0.01", "One in 100"], ["0.001", "One in 1,000"]] as const;
@@ -14,7 +15,7 @@ export async function stopCapture({ name, revision }: Schema<"Capture">): Promis
 export function StartCapture({ onClose }: { onClose: () => void }) {
   const name = useOpened(`ui-${crypto.getRandomValues(new Uint32Array(1))[0]?.toString(36) ?? ""}`); // the same for a second submit
   const save = async ({ tenant, route, status, sample, for: length = "15m", reason = "" }: Record<string, string>) => {
-    const conditions = { ...(tenant && { tenant }), ...(route && { route }), ...(status && { status: status.toLowerCase().replaceAll(" ", "") }) };
+    const conditions = { ...(tenant && { tenant }), ...(route && { route }), ...(status && { status: statusIn(status) }) };
     const made = await ok(api.POST("/api/v1/captures", { headers: onlyNew, body: { name, ...conditions, sample: Number(sample), for: length, reason } }));
     toast("Capture started", () => stopCapture(made));
     onClose();

@@ -1,9 +1,12 @@
 import { whole } from "../../kit";
 
+/** Reads a status as people type it: 5XX, or >= 400. */
+export const statusIn = (typed: string) => typed.toLowerCase().replace(/^([<>=]+) +/, "$1");
+
 /** The filters Status and Contains as conditions of a log search: 5XX is 5xx, and the text is no regular expression. */
 export function typedConditions({ status, q }: Record<string, string>): { status?: string; grep?: string } {
   return {
-    ...(status && { status: status.toLowerCase().replaceAll(" ", "") }),
+    ...(status && { status: statusIn(status) }),
     ...(q && { grep: q.replaceAll(/[$()*+.?[\\\]^{|}]/g, "\\$&") }),
   };
 }

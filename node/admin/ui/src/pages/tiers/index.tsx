@@ -171,7 +171,7 @@ function RemoveTier({ tier, onClose, onDone }: TierProps) {
   const name = tier.name ?? "";
   const href = useHref();
   const headers = asSeen(tier.revision);
-  const removal = useLoad((signal) => ok(api.DELETE("/api/v1/tiers/{name}", { params: { path: { name }, query: { dry_run: true } }, signal })), [name]);
+  const removal = useLoad((signal) => ok(api.DELETE("/api/v1/tiers/{name}", { params: { path: { name }, query: { dry_run: true, effects: true } }, signal })), [name]);
   const remove = async ({ reason }: Record<string, string>) => {
     await ok(api.DELETE("/api/v1/tiers/{name}", { params: { path: { name }, query: { ...(reason && { reason }) } }, headers }));
     onDone(`${name} removed`);

@@ -111,7 +111,8 @@ export function burstOf({ burst_rate: rate, burst_size: size }: Record<string, s
 /** Reads a rate, such as 1.000, 0,5 or 30/m. Without a unit of time it has the given one. */
 export function rateIn(typed: string, unit = "s"): string {
   const [number = "", per = unit] = typed.split("/").map((part) => part.trim());
-  return `${(/^[1-9]/.test(number) && whole(number)) || number.replace(",", ".")}/${per}`;
+  const isFraction = /^0|^\d+\.\d*[1-9]$/.test(number); // as the gateway writes it: 1.667, but never 1.000
+  return `${(!isFraction && whole(number)) || number.replace(",", ".")}/${per}`;
 }
 
 /** Reads the values of LimitFields. undefined: no limit is given. */
