@@ -164,12 +164,18 @@ func TestUIGivesKeysAndTiers(t *testing.T) {
 	browser.Picture(t, p, "tier-new")
 	p.Click("Create")
 	p.Sees("trial", "10 per hour, burst 2/s", "set by bootstrap")
-	for typed, rate := range map[string]string{"1.000": "1000/s", "1.667/s": "1.667/s", "2,5": "150/m"} {
+	for typed, rate := range map[string]string{"1.000": "1000/s", "1.024/s": "1024/s", "2,5": "150/m"} {
 		p.Click("Edit trial")
 		p.Fill("Burst rate", typed)
 		p.Click("Save")
 		p.Sees("burst " + rate)
 	}
+	u.command(t, "tier set trial --burst 1.667/s")
+	p.Sees("burst 1.667/s")
+	p.Click("Edit trial")
+	p.Fill("Requests", "11")
+	p.Click("Save")
+	p.Sees("11 per hour, burst 1.667/s")
 	u.command(t, "tenant set acme --tier trial")
 	p.Click("Remove trial")
 	p.Sees("It cannot be removed. The tenant acme has this tier.")

@@ -34,10 +34,10 @@ export function Ask({ label, look, ...question }: AskProps) {
 function Question({ onClose, ...live }: Omit<AskProps, "label" | "look"> & { onClose: () => void }) {
   const { title, submit, run, children } = useOpened(live);
   // A question goes with its row, when somebody else changes that. It must not look as if it had been carried out.
-  const state = useRef({ settled: false, gone: false }).current;
+  const state = useRef<{ settled?: boolean; gone?: boolean; failure?: unknown }>({}).current;
   useEffect(() => () => {
     state.gone = true;
-    if (!state.settled) toastError("What you were asked about has changed meanwhile, so nothing was done.");
+    if (!state.settled) toastError(state.failure ?? "The question was closed before you answered, so nothing was done.");
   }, [state]);
   const close = () => {
     state.settled = true;
@@ -50,7 +50,8 @@ function Question({ onClose, ...live }: Omit<AskProps, "label" | "look"> & { onC
       onClose();
     } catch (error) {
       state.settled = error instanceof ApiError && error.passing; // it may have been done, which the form says
-      if (state.gone) toastError(error);
+      state.failure = error;
+      if (state.gone) setTimeout(() => toastError(error)); // after the form has explained it
       throw error;
     }
   };

@@ -129,7 +129,7 @@ function Targets({ kind, onTargets, onClose }: { kind: Kind; onTargets: (targets
         if (texts.length === 0) throw new ApiError(422, "No target", "Enter a target, such as 203.0.113.0/24.");
         const would = await Promise.all(texts.map((text) => tryEntry(kind, text)));
         const list = would.flatMap((b) => b.target.split(" and ")).find((part) => /^(tenant|key)=.*[\s,;]/.test(part)); // no id has these
-        if (list) throw new ApiError(422, "Unclear target", `“${list}” matches nobody. Write one target on each line.`);
+        if (list) throw new ApiError(422, "Unclear target", `“${list}” matches nobody. Write one target on each line, or join conditions with “and”.`);
         onTargets([...new Set(would.map((b) => b.target))]);
       }}>
         <Field label="Target" name="target" type={ban ? "area" : "text"} required autoFocus placeholder="203.0.113.0/24"

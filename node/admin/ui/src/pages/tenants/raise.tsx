@@ -3,7 +3,7 @@ import type { Range } from "../../address";
 import { api, asSeen, effective, ok, type Schema } from "../../api/client";
 import { Ask, Dialog, Field, Form, Time, toast, useLoad, useOpened, whole, type Load } from "../../kit";
 import { may } from "../../session";
-import { budgetOf, LimitFields, limitOf, limitWords, unlimited, rateIn } from "../tiers/limit";
+import { budgetOf, LimitFields, limitOf, limitWords, unlimited, rateIn, rateText } from "../tiers/limit";
 import { limitTitle, presentWords } from "./amounts";
 import { useTenantName } from "./name";
 import { draft, onlyEffects, PatchPreview, Preview } from "./preview";
@@ -203,7 +203,7 @@ function RaiseForm({ id, tenant, usage, causes, onClose }: RaiseProps) {
       <div key={of.name}>
         <LimitFields pointer="#/limit" limit={offer} unit={of.unit} budget={of.budget} required />
         {offer.burst && (
-          <Field label={`Burst rate (requests per ${{ s: "second", m: "minute", h: "hour" }[unit] ?? unit})`} name="burst" pointer="#/limit/burst" required value={rate} />
+          <Field label={`Burst rate (requests per ${{ s: "second", m: "minute", h: "hour" }[unit] ?? unit})`} name="burst" pointer="#/limit/burst" required value={rateText(rate)} />
         )}
         {offer.concurrent && <Field label="Concurrent requests" name="concurrent" type="whole" pointer="#/limit/concurrent" required value={offer.concurrent} />}
         <Field label="Duration" name="for" value={of.raise ? "" : "1h"} options={of.raise ? [["", "As long as the present raise"], ...durations] : durations}

@@ -96,7 +96,7 @@ export function LimitFields({ pointer, limit, required = false, help, unit, budg
 export function BurstFields({ pointer, burst }: { pointer: string; burst: Limit["burst"] }) {
   return (
     <div class="limit-fields">
-      <Field label="Burst rate" name="burst_rate" pointer={`${pointer}/rate`} value={burst?.rate} help="Such as 50/s or 600/m. Leave blank for no burst limit." />
+      <Field label="Burst rate" name="burst_rate" pointer={`${pointer}/rate`} value={rateText(burst?.rate)} help="Such as 50/s or 600/m. Leave blank for no burst limit." />
       <Field label="Burst size" name="burst_size" type="whole" pointer={`${pointer}/size`} value={burst?.size} help="Requests accepted before the rate applies. Defaults to one second's worth." />
     </div>
   );
@@ -111,8 +111,12 @@ export function burstOf({ burst_rate: rate, burst_size: size }: Record<string, s
 /** Reads a rate, such as 1.000, 0,5 or 30/m. Without a unit of time it has the given one. */
 export function rateIn(typed: string, unit = "s"): string {
   const [number = "", per = unit] = typed.split("/").map((part) => part.trim());
-  const isFraction = /^0|^\d+\.\d*[1-9]$/.test(number); // as the gateway writes it: 1.667, but never 1.000
-  return `${(!isFraction && whole(number)) || number.replace(",", ".")}/${per}`;
+  return `${(!number.startsWith("0") && whole(number)) || number.replace(",", ".")}/${per}`;
+}
+
+/** Writes a rate for a field. 1.667 becomes 1.6670, or rateIn would take it for thousands, as every other field does. */
+export function rateText(rate: string | undefined): string | undefined {
+  return rate?.replace(/^[1-9]\d{0,2}\.\d{3}\b/, "$&0");
 }
 
 /** Reads the values of LimitFields. undefined: no limit is given. */
