@@ -16,8 +16,7 @@ import (
 func (in Input) correct(l *Limit) {
 	for _, c := range in.Tenant.account.Corrections {
 		isOfLimit := c.Limit == l.Name && c.Unit == l.Unit.Name && c.Amount != 0
-		per := Window(l.Present)
-		if isOfLimit && l.inForce(c.EndIn(per), in.Now) && c.Corrects(per, in.periodEnd(l)) {
+		if isOfLimit && l.inForce(c.Until, in.Now) && c.Corrects(Window(l.Present), in.periodEnd(l)) {
 			l.Corrected += Steps(c.Amount, l.Unit) - Steps(-c.Amount, l.Unit)
 		}
 	}

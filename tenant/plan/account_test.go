@@ -130,18 +130,6 @@ func TestACorrectionLastsUntilItsLimitRenews(t *testing.T) {
 	}
 }
 
-func TestARefundCountsOnceInAShorterWindow(t *testing.T) {
-	in := tiersOf(t, manualPrices)("pro")
-	for ago, want := range map[time.Duration]int64{59 * time.Minute: -420, 61 * time.Minute: 0} {
-		refund := store.Correction{Booking: booked("tenant", -420, "", now.Add(24*time.Hour-ago)), Per: 24 * perHour}
-		refund.At = now.Add(-ago)
-		corrected := withAccount(in, store.Tenant{}, store.Account{Corrections: []store.Correction{refund}})
-		if l := limitNamed(corrected, "tenant"); l.Corrected != want {
-			t.Errorf("after %v, a day's refund gives an hourly limit %d, want %d", ago, l.Corrected, want)
-		}
-	}
-}
-
 func TestTheBillingPeriod(t *testing.T) {
 	in := tiersOf(t, manualPrices)
 	invoices := time.FixedZone("", 9*3600)

@@ -57,15 +57,6 @@ type Correction struct {
 	Per conf.Period `json:"per"` // of the limit at that time
 }
 
-// EndIn returns when the correction leaves a limit with this window. In a shorter one than its own it ends sooner, or a
-// refund would be given again in each window.
-func (c *Correction) EndIn(per conf.Period) time.Time {
-	if end := c.At.Add(per.Std()); !per.Calendar() && per.Std() < c.Per.Std() && end.Before(c.Until) {
-		return end
-	}
-	return c.Until
-}
-
 // Corrects reports whether a limit with this window still has the count that was corrected. A use of now would count in
 // it until countsUntil. Another period of the calendar, or another billing day, begins a new count.
 func (c *Correction) Corrects(per conf.Period, countsUntil time.Time) bool {

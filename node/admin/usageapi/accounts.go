@@ -249,8 +249,7 @@ func (g *Group) addCorrection(c *api.Call, tenant string, body bookingBody) erro
 func (u *Usage) usedWith(corrections []store.Correction) int64 {
 	used := u.Counted
 	for _, c := range corrections {
-		isOfLimit := c.Limit == u.Policy && c.Unit == u.Unit
-		if isOfLimit && c.Corrects(u.Period, u.CountsUntil) && time.Now().Before(c.EndIn(u.Period)) {
+		if c.Limit == u.Policy && c.Unit == u.Unit && c.Corrects(u.Period, u.CountsUntil) {
 			used += u.steps(c.Amount)
 		}
 	}
