@@ -207,11 +207,12 @@ func changePolicies(t *testing.T, p *policyCluster) {
 
 	create("key", "create", "--tenant", "acme", "--name", "nightly")
 	p.command("tenant", "bypass", "create", "--tenant", "globex", "--create", "--for", "30m", "--reason", "incident 7")
+	p.awaitOnAll("/items/1", auth, p.briefToken, 200, "1000") // the raise ends by itself, and not between two lists
 	p.inEveryForm(key.ID)
 	p.command("ban", "create", "tenant=brief", "--for", "1h", "--reason", "the database spreads it without gossip")
 	p.awaitOnAll("/items/1", auth, p.briefToken, 403, "")
 	p.command("ban", "delete", "tenant=brief")
-	p.awaitOnAll("/items/1", auth, p.briefToken, 200, "1000") // the raise has ended by itself
+	p.awaitOnAll("/items/1", auth, p.briefToken, 200, "1000")
 
 	// Address lists and firewall rules.
 	p.command("ban", "address-list", "set", "us", "--deny", "127.0.0.0/8", "--route", "export", "--reason", "test")
