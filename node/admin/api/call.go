@@ -147,7 +147,9 @@ func (c *Call) Text(contentType string, body []byte) error {
 
 // Send responds with a status and a body.
 func (c *Call) Send(status int, contentType string, body []byte) error {
-	c.status, c.responded, c.sent = status, true, body
+	c.status = status
+	c.responded = true
+	c.sent = body
 	c.noteNewTenant(status)
 	c.W.Header().Set("Content-Type", contentType)
 	c.W.WriteHeader(status)

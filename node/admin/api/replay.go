@@ -92,7 +92,7 @@ type reply struct {
 // replays has the responses for [Call.Once]. Its zero value is ready, and it is safe for concurrent use.
 type replays struct {
 	mu    sync.Mutex
-	byKey map[[sha256.Size]byte]*reply // also those of calls under way
+	byKey map[[sha256.Size]byte]*reply // also those of calls in progress
 	kept  []*reply                     // the oldest first
 	bytes int
 }
@@ -120,7 +120,9 @@ func (p *replays) end(r *reply, c *Call) {
 		delete(p.byKey, r.key)
 		return
 	}
-	r.status, r.header, r.body = c.status, c.W.Header().Clone(), c.sent
+	r.status = c.status
+	r.header = c.W.Header().Clone()
+	r.body = c.sent
 	if c.Customer != nil { // the proxy's fields, such as cookies and the request id, belong to one request
 		maps.DeleteFunc(r.header, func(name string, _ []string) bool { return name != "Content-Type" && name != "Etag" })
 	}

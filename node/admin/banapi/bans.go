@@ -120,7 +120,7 @@ func (g *Group) listEntries(c *api.Call, entries []*bans.Entry) error {
 	onlyNetworks := api.IsTrue(c.Query("networks"))
 	for _, e := range entries {
 		isWanted := (kind == "" || e.KindOn(e.List).String() == kind) && (source == "" || e.List.Source() == source)
-		if !isWanted || !e.Until.After(now) || onlyNetworks && !e.IsNetwork() {
+		if !isWanted || !e.Until.After(now) || (onlyNetworks && !e.IsNetwork()) {
 			continue
 		}
 		b := g.withExemption(e)

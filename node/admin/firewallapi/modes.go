@@ -83,7 +83,8 @@ type effect struct{ setsMode, lowersMode, raisesThreshold bool }
 
 // effectOf compares the firewall with r to that without r, and to that of the configuration alone.
 func (s settings) effectOf(r store.SecurityRule) (e effect) {
-	with, without, configured := s.with(r), s.without(r.Name), s
+	with, without := s.with(r), s.without(r.Name)
+	configured := s
 	configured.rules = nil
 	for _, route := range s.routesOf(r.Route) {
 		now := with.of(route, r.Tenant)
@@ -93,8 +94,8 @@ func (s settings) effectOf(r store.SecurityRule) (e effect) {
 		}
 		e.setsMode = e.setsMode || setsMode
 		for _, other := range []Setting{without.of(route, r.Tenant), configured.of(route, r.Tenant)} {
-			e.lowersMode = e.lowersMode || setsMode && strength[now.Mode] < strength[other.Mode]
-			e.raisesThreshold = e.raisesThreshold || setsThreshold && now.Threshold > other.Threshold
+			e.lowersMode = e.lowersMode || (setsMode && strength[now.Mode] < strength[other.Mode])
+			e.raisesThreshold = e.raisesThreshold || (setsThreshold && now.Threshold > other.Threshold)
 		}
 	}
 	return e

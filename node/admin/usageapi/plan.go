@@ -79,7 +79,9 @@ func (g *Group) addLimits(c *api.Call, response *TenantLimits, in plan.Input) {
 		}
 		resolved := in.KeyLimit(new(plan.NewKey(&k, o.UpdatedMS)))
 		l := limitOf(in, &resolved, 0)
-		l.Name, l.KeyName, l.KeyRevision = plan.KeyName+":"+k.ID, k.Name, o.Revision
+		l.Name = plan.KeyName + ":" + k.ID
+		l.KeyName = k.Name
+		l.KeyRevision = o.Revision
 		response.Limits = append(response.Limits, l)
 	}
 }
