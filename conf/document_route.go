@@ -111,6 +111,10 @@ type Route struct {
 	// How long the service may take to respond. Default: the service's timeout.request
 	Timeout Duration `yaml:"timeout" role:"none" in:"file,policy" min:"1ms"`
 
+	// With false, requests take no slot of the service's capacity, and never wait for one. Write it for uploads, long
+	// polls and handlers that must see a disconnect. Default: true
+	Queue *bool `yaml:"queue" role:"none" in:"file" json:",omitempty"`
+
 	// Retry settings that replace the service's completely. Absent: the service's retry.
 	Retry *Retry `yaml:"retry" role:"none" in:"file,policy"`
 

@@ -170,3 +170,20 @@ func compareAllocations(t *testing.T, up *httptest.Server, settings string) {
 		t.Error("want no more with it")
 	}
 }
+
+func TestARouteWithoutAQueueTakesNoSlotAndPassesOnADisconnect(t *testing.T) {
+	for _, capacity := range []string{oneSlot, "capacity: {requests: 1, wait: 1m}", "capacity: {per_replica: 1, wait: 1m}"} {
+		f := newBulkheadFixture(t, "http", capacity)
+		f.change("routes:\n", "routes:\n  - {path: /poll/*, service: app, queue: false}\n")
+		f.call("/api/slow", nil, f.acme)
+		f.awaitSlots(1, 0)
+		poll := f.call("/poll/slow", nil, f.acme)
+		f.awaitCount("are at the service", &f.working, 2)
+		if s := f.Capacities()["app"]; s.InFlight != 1 || s.Waiting != 0 {
+			t.Errorf("%s: %+v, want only the slot of the other route", capacity, s)
+		}
+		poll.leave()
+		f.awaitCount("are cancelled", &f.cancelled, 1)
+		f.awaitSlots(1, 0)
+	}
+}

@@ -207,6 +207,7 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 	path := fmt.Sprintf("routes[%d]", i)
 	out := &route{
 		index: i, name: r.Name, path: r.Path, httpsOnly: r.HTTPSOnly, selfService: r.SelfService, maxBody: -1,
+		queues:      r.Queues(),
 		direct:      c.directResponse(path, r),
 		accept:      validate.CompileAccept(cmp.Or(r.Accept, c.doc.Accept)),
 		compression: response.CompileCompression(cmp.Or(r.Compress, c.doc.Compress)),

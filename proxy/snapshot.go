@@ -109,6 +109,7 @@ type route struct {
 	path        string // as the configuration has it
 	httpsOnly   bool
 	selfService bool
+	queues      bool  // its requests take slots of a service's capacity
 	maxBody     int64 // -1: no limit
 
 	access      *caller.Route
