@@ -112,7 +112,7 @@ type Route struct {
 	Timeout Duration `yaml:"timeout" role:"none" in:"file,policy" min:"1ms"`
 
 	// With false, requests take no slot of the service's capacity, and never wait for one. Write it for uploads, long
-	// polls and handlers that must see a disconnect. Default: true
+	// polls and handlers that must see a disconnect. Absent: requests take a slot.
 	Queue *bool `yaml:"queue" role:"none" in:"file" json:",omitempty"`
 
 	// Retry settings that replace the service's completely. Absent: the service's retry.

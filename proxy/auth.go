@@ -62,7 +62,7 @@ func (req *request) identify() *reject.Rejection {
 	}
 	rej := who.Accept(access, other)
 	if rej == nil {
-		req.useService(req.route.services.Choose(&who.Caller, req.head.HTTP.Header, req.dry))
+		req.useService(req.chooseService())
 		rej = who.Authorize(other)
 	}
 	switch {

@@ -36,6 +36,7 @@ func (g *Gateway) DryRun() *DryRun { return newDryRun(*g.live()) }
 func (r *Revision) DryRun() *DryRun {
 	snap := *r.snapshot
 	snap.router = snap.router.WithoutDeclaredRoots() // or a service could make the tests of the file fail
+	snap.ignoresDrains = true
 	snap.callers.UseOnlyFile(snap.limits.TierNames(), snap.doc.Limits.DefaultTier)
 	snap.bans.SetLists(snap.doc, snap.router, nil)
 	return newDryRun(snap)
@@ -163,7 +164,7 @@ func (req *request) prediction(rej *reject.Rejection) Prediction {
 		if rt.direct == nil && req.snapshot.routes[rt.index].backends == nil {
 			choice := req.choice
 			if choice.Service == nil { // the credential was rejected before
-				choice = rt.services.Choose(&req.caller.Caller, req.head.HTTP.Header, true)
+				choice = req.chooseService()
 			}
 			p.Service, p.ServiceReason = choice.Service.Name(), choice.Reason
 		}

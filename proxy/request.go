@@ -136,6 +136,15 @@ func (req *request) useQuota(counted *quota.Route) {
 	req.quota.UseRoute(counted, other)
 }
 
+// chooseService chooses among the services of the route.
+func (req *request) chooseService() split.Choice[*service] {
+	choice := req.route.services.Choose(&req.caller.Caller, req.head.HTTP.Header, req.dry)
+	if req.snapshot.ignoresDrains {
+		return choice
+	}
+	return req.route.services.AroundDrains(choice)
+}
+
 // useService sets the chosen service, and records it with the caller.
 func (req *request) useService(choice split.Choice[*service]) {
 	req.choice = choice

@@ -40,6 +40,8 @@ type snapshot struct {
 	scaling     []*service // those whose capacity follows their endpoints
 	authorizers map[string]*decide.Authorizer
 
+	ignoresDrains bool // only for the tests of the file, which a drain must not fail
+
 	bans     ban.Rules
 	callers  caller.Rules
 	limits   quota.Limits

@@ -3,6 +3,7 @@ package proxy
 import (
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"net/http"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/issuer"
+	"sluice/proxy/upstream"
 )
 
 // splitFixture has a route whose service says "old", and others that say "new" and "newer".
@@ -103,6 +105,27 @@ func TestWhoIsSplit(t *testing.T) {
 		if found := g.DryRun().Predict(q); found.Service != c.want || !strings.HasPrefix(found.ServiceReason, c.why) {
 			t.Errorf("%+v: explained by %+v", c, found)
 		}
+	}
+}
+
+func TestOnlyCallersOfASplitLeaveADrainedService(t *testing.T) {
+	g := splitFixture(t, `service_for: {tenants: {pinned: new}}, split: [{service: new, weight: 50%}, {service: newer, weight: 25%}]`)
+	list := append(tenants(200), "pinned")
+	before := g.chosen(list)
+	g.deps.Upstreams.Drain([]upstream.EndpointName{{Service: "new", URL: g.live().doc.Services["new"].Upstreams[0].URL}})
+	for tenant, got := range g.chosen(list) {
+		want := before[tenant]
+		if want == "new" && tenant != "pinned" {
+			want = "old"
+		}
+		a := g.get("/x", "Authorization: "+g.token(issuer.Claims{Tenant: tenant}))
+		if got != want || a.body != want {
+			t.Errorf("%s of %s is served by %s and explained with %s, want %s", tenant, before[tenant], a.body, got, want)
+		}
+	}
+	g.deps.Upstreams.Drain(nil)
+	if after := g.chosen(list); !maps.Equal(after, before) {
+		t.Errorf("after the drain: %v, want %v", after, before)
 	}
 }
 

@@ -32,7 +32,8 @@ func newService() *cobra.Command {
 func serviceDrain(a view[configapi.Drain]) *cobra.Command {
 	cmd := newCommand("drain SERVICE INSTANCE", "Stop sending new requests to an instance, on every node")
 	cmd.Long = `Requests in progress finish; list shows when none is left. With --for the drain ends by itself,
-otherwise after undrain. Reloads, restarts and upgrades do not end it.`
+otherwise after undrain. Reloads, restarts and upgrades do not end it. With all instances of a split's
+service drained, its callers get the route's own service.`
 	cmd.Args = argsFrom(2, 2, "a SERVICE and an INSTANCE, such as items http://10.0.0.7:8000")
 	cmd.Flags().String("for", "", "how long, such as 15m, 2h or 7d. Default: until undrain")
 	addReason(cmd)
@@ -44,17 +45,20 @@ otherwise after undrain. Reloads, restarts and upgrades do not end it.`
 }
 
 func printServices(w io.Writer, list []configapi.Service) {
-	fmt.Fprintln(w, "SERVICE\tENDPOINT\tSTATE\tIN FLIGHT\tREQUESTS\tFAILURES\tDRAIN")
+	fmt.Fprintln(w, "SERVICE\tENDPOINT\tSTATE\tIN FLIGHT\tREQUESTS\tFAILURES\t5XX\tDRAIN")
 	for _, s := range list {
 		for _, e := range s.Endpoints {
 			var inFlight int
-			var requests, failures uint64
+			var requests, failures, serverErrors uint64
 			states := map[string]int{}
 			for _, n := range e.Nodes {
 				states[n.State]++
 				inFlight += n.Inflight
 				requests += n.Requests
 				failures += n.Failures
+				if n.ServerErrors != nil {
+					serverErrors += *n.ServerErrors
+				}
 			}
 			words := stateWords(states, len(e.Nodes))
 			if e.Backup {
@@ -64,7 +68,7 @@ func printServices(w io.Writer, list []configapi.Service) {
 			if e.Drain != nil {
 				drain = e.Drain.ID
 			}
-			row(w, s.Name, e.URL, orDash(strings.Join(words, ", ")), inFlight, requests, failures, drain)
+			row(w, s.Name, e.URL, orDash(strings.Join(words, ", ")), inFlight, requests, failures, serverErrors, drain)
 		}
 	}
 	if !slices.ContainsFunc(list, func(s configapi.Service) bool { return s.Capacity != nil }) {

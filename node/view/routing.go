@@ -287,7 +287,7 @@ func addEndpointView(s *configapi.Service, node string, e *upstream.EndpointStat
 	}
 	one := configapi.EndpointSeen{
 		Node: node, State: e.State, Drained: e.Drained, Inflight: e.Inflight, Requests: e.Exchanges, Failures: e.Failures,
-		EjectedUntil: e.EjectedUntil, LastError: e.LastError,
+		ServerErrors: e.ServerErrors, EjectedUntil: e.EjectedUntil, LastError: e.LastError,
 	}
 	for _, a := range e.Addresses {
 		if a.State == upstream.Healthy {

@@ -72,7 +72,7 @@ func (r *Route) HasMirrors() bool { return r.mirrors != nil }
 func (x *Exchange) BeginCopies() (copies Copies) {
 	out := x.out
 	for _, m := range x.route.mirrors {
-		if out.Upgrade != "" || rand.Float64() >= m.sample {
+		if out.Upgrade != "" || rand.Float64() >= m.sample || m.service.AllDrained() {
 			continue
 		}
 		c := &mirrorCopy{mirror: m, node: x.node, complete: true, memory: x.Body.Account().Reservation()}

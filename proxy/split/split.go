@@ -18,7 +18,10 @@ import (
 )
 
 // Service is a service of the caller of this package.
-type Service interface{ Name() string }
+type Service interface {
+	Name() string
+	AllDrained() bool // must not block
+}
 
 // Rules choose among the services of one route.
 type Rules[S Service] struct {
@@ -42,6 +45,7 @@ const (
 	chosenByTenant = "service_for names the tenant"
 	chosenByTier   = "service_for names the tier"
 	chosenByRest   = "no split applies to the caller"
+	chosenByDrain  = "all instances of the split's service are drained"
 	ChosenAtRandom = "a caller without a tenant gets a random service, and a cookie keeps it"
 )
 
@@ -86,6 +90,7 @@ func Compile[S Service](r *conf.Route, usual S, find func(path, name string) S) 
 type Choice[S Service] struct {
 	Service S
 	Reason  string // for explanations; "": the route has no other service
+	bySplit bool
 	cookie  string // new, and not sent to the caller yet; "": none
 }
 
@@ -107,7 +112,7 @@ func (r *Rules[S]) Choose(c *caller.Caller, h http.Header, dryRun bool) Choice[S
 	for i := range r.splits {
 		s := &r.splits[i]
 		if s.headers != nil && s.headers.Match(h) {
-			return Choice[S]{Service: s.service, Reason: s.byHeader}
+			return Choice[S]{Service: s.service, Reason: s.byHeader, bySplit: true}
 		}
 		weighted = weighted || s.share > 0
 	}
@@ -127,10 +132,19 @@ func (r *Rules[S]) Choose(c *caller.Caller, h http.Header, dryRun bool) Choice[S
 	for i := range r.splits {
 		if s := &r.splits[i]; lot(s.service.Name(), key) < s.share {
 			choice.Service, choice.Reason = s.service, s.byShare
+			choice.bySplit = true
 			break
 		}
 	}
 	return choice
+}
+
+// AroundDrains returns c with the route's own service, if a split has chosen one whose instances are all drained.
+func (r *Rules[S]) AroundDrains(c Choice[S]) Choice[S] {
+	if c.bySplit && c.Service.AllDrained() {
+		c.Service, c.Reason = r.usual, chosenByDrain
+	}
+	return c
 }
 
 // keyOf returns the value that identifies a caller from one request to the next: its tenant, subject or cookie.

@@ -23,11 +23,15 @@ func (e *Endpoint) isDrained() bool {
 	return list != nil && slices.Contains(*list, EndpointName{e.id.service, e.url})
 }
 
-// withoutDrained leaves out the drained endpoints. When all are drained, it returns all: refusing every request
-// would not be a drain.
-func (s *Service) withoutDrained(all []member) []member {
+// AllDrained reports whether the service has endpoints, and all are drained.
+func (s *Service) AllDrained() bool { return s.table.Load().allDrained }
+
+// withoutDrained leaves out the drained endpoints. When all are drained, it returns all and notes that in t: refusing
+// the requests that no other service can take would not be a drain.
+func withoutDrained(all []member, t *table) []member {
 	left := slices.DeleteFunc(slices.Clone(all), func(m member) bool { return m.isDrained() })
 	if len(left) == 0 {
+		t.allDrained = true
 		return all
 	}
 	return left

@@ -65,6 +65,8 @@ type Endpoint struct {
 	streak    streak
 	state     healthState
 	history   history
+
+	serverErrors atomic.Uint64 // responses with 5xx, whether or not they count against it
 }
 
 const (

@@ -351,6 +351,7 @@ func (e *Endpoint) Address() string {
 func (e *Endpoint) inheritCounts(gone *Endpoint) {
 	e.load.Add(gone.load.Load() >> loadBits << loadBits)
 	e.failures.Add(gone.failures.Load())
+	e.serverErrors.Add(gone.serverErrors.Load())
 	e.state.openings.Add(gone.state.openings.Load())
 }
 

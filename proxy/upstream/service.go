@@ -58,6 +58,7 @@ type table struct {
 	allOpen        bool      // there are no members: no endpoint is listed, or a breaker has opened all circuits
 	retryAt        time.Time // with allOpen: when the next trial begins
 	allUnreachable bool      // no endpoint responded to its last health check
+	allDrained     bool      // the members are drained, too
 }
 
 func newService(name string, c conf.Service, g *group, endpoint func(identity) (*Endpoint, error)) (*Service, error) {
@@ -127,7 +128,7 @@ func (s *Service) rebuild() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := new(table)
-	all := s.withoutDrained(s.endpoints())
+	all := withoutDrained(s.endpoints(), t)
 	if len(all) == 0 {
 		s.table.Store(&table{allOpen: true})
 		return

@@ -38,6 +38,9 @@ type EndpointStatus struct {
 	LastError    string    `json:"last_error,omitempty"` // of the last failed check or exchange
 	Drained      bool      `json:"drained,omitempty"`    // no new requests, as long as another endpoint is left
 
+	// ServerErrors is the number of responses with 5xx. It is nil only in the report of a node of 0.11.0.
+	ServerErrors *uint64 `json:"server_errors"`
+
 	// Addresses are those of the URL's host, when it is a DNS name. The counts above are then sums, and the
 	// state is that of the best address.
 	Addresses []AddressStatus `json:"addresses,omitempty"`
@@ -100,6 +103,7 @@ func (e *Endpoint) withAddresses(weight int) EndpointStatus {
 		sum.Waiting += s.Waiting
 		sum.Exchanges += s.Exchanges
 		sum.Failures += s.Failures
+		*sum.ServerErrors += *s.ServerErrors
 		sum.Ejections += s.Ejections
 		if x == best {
 			sum.State = s.State
@@ -119,7 +123,7 @@ func (e *Endpoint) status(weight int) EndpointStatus {
 		URL: e.url, State: Healthy, Weight: weight,
 		Inflight: e.inflight(), Exchanges: e.load.Load() >> loadBits,
 		Connections: int(e.pool.open.Load()), Idle: e.pool.idle(), Waiting: int(e.pool.waiting.Load()),
-		Failures: e.failures.Load(), Drained: e.isDrained(),
+		Failures: e.failures.Load(), ServerErrors: new(e.serverErrors.Load()), Drained: e.isDrained(),
 	}
 	e.state.mu.Lock()
 	defer e.state.mu.Unlock()

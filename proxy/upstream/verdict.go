@@ -44,6 +44,9 @@ func (in *Response) clientGaveUp() bool { return in.client != nil && in.client.G
 // noteStatus records the status of a response. 502, 503 and 504 are failures, because proxies and servers send
 // them when they cannot do their work. number is that of the exchange.
 func (e *Endpoint) noteStatus(number uint64, status int) {
+	if status >= 500 {
+		e.serverErrors.Add(1)
+	}
 	switch {
 	case status < 500:
 		if !e.streak.none() {

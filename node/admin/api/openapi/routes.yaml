@@ -79,6 +79,7 @@ paths:
       description: >-
         New requests go to the other endpoints of the service, even if those are unhealthy; current requests finish. A drain
         survives reloads, restarts and upgrades. A second call for the same endpoint replaces the first one, with a warning.
+        A service's last endpoint can be drained if it is no route's own service; the callers of a split then get that one.
       x-role: operator
       tags: [routes]
       parameters:
@@ -286,6 +287,7 @@ components:
                     inflight: {type: integer, description: "Current requests, including WebSockets and streams."}
                     requests: {type: integer, description: Number since the node started.}
                     failures: {type: integer}
+                    server_errors: {type: integer, description: "Responses with 5xx. Absent: the node runs 0.11.0."}
                     ejected_until: {type: string, format: date-time}
                     last_error: {type: string}
                     addresses: {type: array, items: {type: string}, description: The healthy addresses of its host name.}

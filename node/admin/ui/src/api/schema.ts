@@ -2206,7 +2206,7 @@ export interface paths {
         put?: never;
         /**
          * Drain an endpoint on every node
-         * @description New requests go to the other endpoints of the service, even if those are unhealthy; current requests finish. A drain survives reloads, restarts and upgrades. A second call for the same endpoint replaces the first one, with a warning.
+         * @description New requests go to the other endpoints of the service, even if those are unhealthy; current requests finish. A drain survives reloads, restarts and upgrades. A second call for the same endpoint replaces the first one, with a warning. A service's last endpoint can be drained if it is no route's own service; the callers of a split then get that one.
          */
         post: {
             parameters: {
@@ -8458,6 +8458,8 @@ export interface components {
                     node: string;
                     /** @description Number since the node started. */
                     requests: number;
+                    /** @description Responses with 5xx. Absent: the node runs 0.11.0. */
+                    server_errors?: number;
                     /** @enum {unknown} */
                     state: "healthy" | "unhealthy" | "ejected";
                 }[];

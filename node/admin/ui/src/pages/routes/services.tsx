@@ -34,7 +34,7 @@ export function OneService({ name }: { name: string }) {
 
 /** The services, or only one, and the state of each endpoint on all nodes. */
 export function Services({ only }: { only?: string }) {
-  const [draining, setDraining] = useState<{ service: string; endpoint: string }>();
+  const [draining, setDraining] = useState<{ service: string; endpoint: string; last: boolean }>();
   const services = useLoad((signal) => ok(api.GET("/api/v1/services", { signal })), [], { every: 5000 });
   const href = useHref();
   const drainOf = ({ service, endpoint }: { service: string; endpoint: string }) =>
@@ -64,18 +64,19 @@ export function Services({ only }: { only?: string }) {
                 ))}
                 <div class="tenant-scroll">
                   <table class="tenant-lines">
-                    <thead><tr><th scope="col">Upstream</th><th scope="col">Status</th><th scope="col" class="number minor">In flight</th><th scope="col" class="number minor">Requests</th><th scope="col" class="number minor">Failures</th>{may("operator") && <th scope="col">Actions</th>}</tr></thead>
+                    <thead><tr><th scope="col">Upstream</th><th scope="col">Status</th><th scope="col" class="number minor">In flight</th><th scope="col" class="number minor">Requests</th><th scope="col" class="number minor">Failures</th><th scope="col" class="number minor">5xx</th>{may("operator") && <th scope="col">Actions</th>}</tr></thead>
                     <tbody>
                       {s.endpoints.map((e) => (
                         <tr key={e.url}>
                           <td>{e.url}{e.weight !== 1 && <small class="below">weight {e.weight}</small>}</td>
-                          <td><StateOf of={e} missing={missing} /></td>
+                          <td><StateOf of={e} missing={missing} allDrained={s.endpoints.every((x) => x.drain)} /></td>
                           <td class="number minor">{exact(sum(e, "inflight"))}</td>
                           <td class="number minor">{short(sum(e, "requests"))}</td>
                           <td class="number minor">{short(sum(e, "failures"))}</td>
+                          <td class="number minor">{short(sum(e, "server_errors"))}</td>
                           {may("operator") && (
                             <td>{e.drain ? <EndDrain of={e.drain} /> : (
-                              <button type="button" aria-label={`Drain ${e.url}`} onClick={() => setDraining({ service: s.name, endpoint: e.url })}>Drain</button>
+                              <button type="button" aria-label={`Drain ${e.url}`} onClick={() => setDraining({ service: s.name, endpoint: e.url, last: s.endpoints.every((x) => x === e || x.drain) })}>Drain</button>
                             )}</td>
                           )}
                         </tr>
@@ -113,11 +114,11 @@ function Holders({ of: holders }: { of: Capacity["holders"] }) {
   );
 }
 
-function sum(e: Endpoint, what: "inflight" | "requests" | "failures"): number {
-  return e.nodes.reduce((n, node) => n + node[what], 0);
+function sum(e: Endpoint, what: "inflight" | "requests" | "failures" | "server_errors"): number {
+  return e.nodes.reduce((n, node) => n + (node[what] ?? 0), 0);
 }
 
-function StateOf({ of: e, missing }: { of: Endpoint; missing: readonly string[] }) {
+function StateOf({ of: e, missing, allDrained }: { of: Endpoint; missing: readonly string[]; allDrained: boolean }) {
   const all = e.nodes.length;
   const sick = e.nodes.filter((n) => n.state !== "healthy");
   const until = sick.find((n) => n.ejected_until)?.ejected_until;
@@ -134,8 +135,10 @@ function StateOf({ of: e, missing }: { of: Endpoint; missing: readonly string[] 
   return (
     <>
       {draining < all || missing.length > 0 ? <Badge state="warn">draining on {draining} of {all + missing.length} nodes</Badge>
+        : allDrained ? <Badge state="warn">drained, like all upstreams of this service</Badge>
         : left > 0 ? <Badge state="warn">draining</Badge> : <Badge state="idle">drained: safe to shut down</Badge>}
       <small class="below"><DrainFacts of={e.drain} /></small>
+      {allDrained && <small class="below">Requests that no other service can take, such as those of service_for, still reach it.</small>}
     </>
   );
 }
@@ -160,12 +163,14 @@ function EndDrain({ of: drain }: { of: Drain }) {
 interface DrainProps {
   service: string;
   endpoint: string;
+  /** All other upstreams of the service are drained. */
+  last: boolean;
   /** A drain that somebody has started since the dialog opened. */
   current: Drain | undefined;
   onClose: () => void;
 }
 
-function DrainEndpoint({ service, endpoint, current, onClose }: DrainProps) {
+function DrainEndpoint({ service, endpoint, last, current, onClose }: DrainProps) {
   const [replaced, setReplaced] = useState<Drain>();
   const drain = async (v: Record<string, string>) => {
     await api.POST("/api/v1/drains", { headers: asSeen(replaced?.revision), body: { service, endpoint, reason: v.reason ?? "", ...(v.for && { for: v.for }) } });
@@ -181,7 +186,10 @@ function DrainEndpoint({ service, endpoint, current, onClose }: DrainProps) {
   return (
     <Dialog title={`Drain ${endpoint}`} onClose={onClose}>
       <Form submit={replaced ? "Replace drain" : "Drain"} onSubmit={drain} existing={existing} onCancel={onClose}>
-        <p>All nodes send new requests to the other upstreams of {service}. Requests in flight finish normally.</p>
+        <p>
+          {last ? `This is the last upstream of ${service}. You can drain it if no route has ${service} as its own service. The callers of a split then get their route's own service.`
+            : `All nodes send new requests to the other upstreams of ${service}.`} Requests in flight finish normally.
+        </p>
         <Field label="Duration" name="for" value="1h" options={[["1h", "1 hour"], ["15m", "15 minutes"], ["4h", "4 hours"], ["24h", "1 day"], ["", "Until ended manually"]]} />
         <Field label="Reason" name="reason" required autoFocus placeholder="Kernel upgrade" />
       </Form>
