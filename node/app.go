@@ -207,7 +207,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		Audit: func(ctx context.Context, e store.Entry) { a.policies.RecordFile(ctx, e) },
 	})
 	a.policies, err = policies.New(doc, policies.Options{
-		Pools: &a.databases, Clock: a.clock,
+		Pools: &a.databases, Clock: a.clock, OthersDiffer: a.traffic.DatabasesDiffer,
 		Config: a.inFile, Bypasses: a.bypasses, SecurityLog: a.events,
 		Gateway: a.gateway, Replicated: a.replicated, Health: a.health, Metrics: a.metrics, Log: log,
 		Follow: func(objects []store.Object, all bool) {
@@ -220,6 +220,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	if err != nil {
 		return nil, err
 	}
+	a.traffic.Basis = a.basis
 	if a.policies.Store.Configured() {
 		a.certs.ACME.UseDatabase(a.policies.Store)
 	}

@@ -67,7 +67,7 @@ func (a *app) newAdminGroups(names *tenantref.Resolver) ([]api.Group, selfservic
 		InForce: a.inForce, Store: db, CheckLimit: checkLimit, RouteNames: a.gateway.Routes,
 		OfClient: a.gateway.TenantsOfClient, Plan: a.gateway.Plan, Hits: a.hits.Report, NameOf: a.tenancy.NameOf,
 		KnownTenants: a.tenancy.Known, Facts: a.tenancy.Facts, TierOf: names.TierOf, Bypasses: a.bypasses, Bans: a.bans,
-		Limits: a.cluster.Usage,
+		Limits: a.cluster.Usage, SentJWT: a.tenancy.SentJWT,
 	}
 	keys := &keyapi.Group{
 		InForce: a.inForce, Store: db, CheckLimit: checkLimit, RouteNames: a.gateway.Routes, Facts: a.tenancy.Facts,
@@ -83,6 +83,7 @@ func (a *app) newAdminGroups(names *tenantref.Resolver) ([]api.Group, selfservic
 		usage.Reports = a.meter.Report
 		usage.Exports = a.meter
 		tenants.Usage = a.meter
+		tenants.ServedWithoutKey = a.meter.ServedWithoutKey
 	}
 	groups := []api.Group{
 		tenants, keys, domains, usage,

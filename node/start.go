@@ -38,12 +38,16 @@ func (a *app) awaitPolicies() error {
 	}
 }
 
-// memberWait is how long a node of a cluster looks for a member that reaches the database. It also bridges a lost
+// memberWait is how long a node of a cluster looks for members that have what it lacks. It also bridges a lost
 // response.
 const memberWait = 10 * time.Second
 
-// finishPolicies keeps a node without policies unready while the fault seems to be its own, so that a deploy does not
-// replace nodes that have them. A database that is down for all must not keep every node unready.
+// memberPoll is how often it asks them.
+const memberPoll = 500 * time.Millisecond
+
+// finishPolicies keeps a node without policies unready while the fault seems to be its own, or enough other nodes are
+// ready with them, so that a deploy does not replace those. A database that is down for all must not keep every node
+// unready.
 func (a *app) finishPolicies(ctx context.Context) error {
 	until := time.Now()
 	if a.gossip.Configured() {
@@ -52,14 +56,20 @@ func (a *app) finishPolicies(ctx context.Context) error {
 	explain := sync.OnceFunc(func() {
 		a.log.Error("this node stays unready: the database rejects its login, or other nodes reach it; check store.url")
 	})
+	explainPeers := sync.OnceFunc(func() {
+		a.log.Error("this node stays unready: it has no policies, and other nodes are ready with them")
+	})
 	denied := false // an outage that follows does not repair the login
-	for range wait.Poll(ctx, 500*time.Millisecond) {
+	for range wait.Poll(ctx, memberPoll) {
 		denied = denied || a.policies.Store.Denied()
-		switch _, reasons := a.health.Ready(); {
-		case !slices.ContainsFunc(reasons, func(r telemetry.Reason) bool { return r.Name == "policies" }):
+		switch {
+		case !a.isUnreadyFor("policies"):
 			return nil
 		case denied || a.anyReachesDatabase(ctx):
 			explain()
+			until = time.Now().Add(memberWait)
+		case a.halfAreReady(ctx, func(b view.Basis) bool { return b.Policies }):
+			explainPeers()
 			until = time.Now().Add(memberWait)
 		case time.Now().After(until) && ctx.Err() == nil:
 			a.log.Warn("this node starts without policies: API keys get 503, and suspensions and address lists do not apply")
@@ -110,8 +120,9 @@ func (a *app) awaitKeys(ctx context.Context) {
 func (a *app) finishKeys(ctx context.Context) error {
 	if a.keysLater {
 		a.awaitKeys(ctx)
-		a.health.Set("keys", nil)
 	}
+	a.yieldWithoutKeys(ctx)
+	a.health.Set("keys", nil)
 	a.keys.Save(ctx)
 	return nil
 }

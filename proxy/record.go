@@ -15,6 +15,7 @@ import (
 	"sluice/proxy/rewrite"
 	"sluice/proxy/wire/header"
 	"sluice/telemetry"
+	"sluice/tenant/auth"
 )
 
 // begin prepares the state and the record of a request.
@@ -99,7 +100,13 @@ func (g *Gateway) finish(req *request) {
 	req.fate = req.findFate()
 	req.endCapture()
 	if who.Tenant != "" && g.deps.LastSeen != nil {
-		g.deps.LastSeen.Note(who.Tenant, who.Identity.Tier, req.head.Start, rec.Status == http.StatusTooManyRequests)
+		limited := rec.Status == http.StatusTooManyRequests
+		switch who.Identity.Method {
+		case auth.MethodJWT, auth.MethodSession:
+			g.deps.LastSeen.NoteJWT(who.Tenant, who.Identity.Tier, req.head.Start, limited)
+		default:
+			g.deps.LastSeen.Note(who.Tenant, who.Identity.Tier, req.head.Start, limited)
+		}
 	}
 	mayWait := req.isSmall()
 	req.release()

@@ -23,8 +23,9 @@ type api struct {
 // newAPI adds the flags for the gateway and for the output to cmd and its subcommands.
 func newAPI(cmd *cobra.Command) api { return api{AddTarget(cmd), AddOutput(cmd)} }
 
-// send calls the API for a command, and passes its --dry-run, --create and --by-name on.
+// send calls the API for a command, and passes its --dry-run, --force, --create and --by-name on.
 func (a api) send(cmd *cobra.Command, method, path string, body, result any, header ...string) error {
+	path = withSwitch(path, "force", isSet(cmd, "force"))
 	path = selecting(cmd, withSwitch(path, "dry_run", isSet(cmd, "dry-run")))
 	if err := a.Call(cmd.Context(), method, path, body, result, header...); err != nil {
 		return err

@@ -76,7 +76,8 @@ time, apply does not overwrite that change, and fails.
 
 A tenant that the file names is replaced as a whole, with its limits and clients. But it keeps
 its suspension, raises, billing id and billing day when the file omits them; null removes one.
---prune also destroys the API keys, domains and credits of a tenant.
+--prune also destroys the API keys, domains and credits of a tenant. One that has sent a JWT
+within a day must be suspended first.
 
 With --dry-run it lists all that, and exits with 1 when there is a difference. An error exits with 1,
 too. With -o json, a difference prints the changes, and an error nothing on standard output.`
@@ -87,6 +88,7 @@ too. With -o json, a difference prints the changes, and an error nothing on stan
 	must.Do(cmd.MarkFlagFilename("file", "yaml", "yml", "json"))
 	cmd.Flags().Bool("dry-run", false, "show and check the difference, and write nothing")
 	cmd.Flags().Bool("prune", false, "delete what the file does not name")
+	addForceDeletion(cmd)
 	cmd.Flags().Bool("create", false, "accept unknown tenant ids without a question or a warning")
 	addOptionalReason(cmd)
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
@@ -167,6 +169,9 @@ func planChanges(cmd *cobra.Command, t *Target, want *policyFile) (*applyPlan, e
 		}
 	}
 	p.changes = difference(now, want, prune)
+	for i := range p.changes {
+		p.changes[i].force = isSet(cmd, "force") && p.changes[i].isTenant()
+	}
 	return p, completePrunes(ctx, t, p, isSet(cmd, "dry-run"))
 }
 
@@ -230,6 +235,7 @@ type change struct {
 	name, path, etag string
 	before, after    map[string]any
 	destroys         *holdings // of a tenant that is deleted; nil: not known
+	force            bool      // a tenant is deleted even if its JWTs would still be accepted
 }
 
 // difference returns the changes in their order: first new and changed objects, then deletions in the
@@ -307,10 +313,15 @@ func (c change) write(ctx context.Context, t *Target, dry bool, want *policyFile
 		header = unlessChanged(0)
 	}
 	switch {
+	case c.after == nil && dry && c.isTenant(): // only the call for several tenants has a dry run
+		if err := changeTenants(ctx, t, []change{c}, dry, want); statusOf(err) == http.StatusConflict {
+			return err
+		}
+		return nil
 	case c.after == nil && dry:
 		return nil
 	case c.after == nil:
-		return t.Call(ctx, http.MethodDelete, c.path, nil, nil, header...)
+		return t.Call(ctx, http.MethodDelete, withSwitch(c.path, "force", c.force), nil, nil, header...)
 	}
 	body := c.body(dry, want)
 	if strings.HasPrefix(c.name, "tiers.") && c.before["side_limits"] != nil {

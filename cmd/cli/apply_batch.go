@@ -36,9 +36,11 @@ func batches(changes []change) iter.Seq[[]change] {
 // writeTenants makes several changes of tenants in one call, and reports whether it did. Otherwise the caller makes
 // them one by one, which tells which of them are wrong.
 func writeTenants(ctx context.Context, t *Target, batch []change, dry bool, want *policyFile) bool {
-	if len(batch) < 2 {
-		return false
-	}
+	return len(batch) > 1 && changeTenants(ctx, t, batch, dry, want) == nil
+}
+
+// changeTenants makes changes of tenants in one transaction. With dry set, the API only checks them.
+func changeTenants(ctx context.Context, t *Target, batch []change, dry bool, want *policyFile) error {
 	items := make([]members, len(batch))
 	for i, c := range batch {
 		id := strings.TrimPrefix(c.name, tenantPrefix)
@@ -51,7 +53,8 @@ func writeTenants(ctx context.Context, t *Target, batch []change, dry bool, want
 		}
 	}
 	path := withSwitch("/api/v1/tenants:change", "dry_run", dry)
-	return t.Call(ctx, http.MethodPost, path, members{"items": items}, nil) == nil
+	path = withSwitch(path, "force", batch[0].force)
+	return t.Call(ctx, http.MethodPost, path, members{"items": items}, nil)
 }
 
 // body returns the new object. For a dry run, it leaves out a tier that an earlier change may create.

@@ -37,8 +37,9 @@ its newest token, or else limits.default_tier.`
 	remove := newCommand("delete TENANT", "Delete all settings and domains of a tenant, and revoke its API keys")
 	remove.Long = `delete also removes credits. Tokens stay valid, so a suspension holds until you resume it, and
 what the tenant has used of its quota stays used. Earlier usage is billed to its billing id, and
-later usage is not.`
+later usage is not. A tenant that has sent a JWT within a day must be suspended first.`
 	addByName(remove)
+	addForceDeletion(remove)
 	cmd.AddCommand(
 		tenantList(view[store.Tenant]{a.api, printTenants}),
 		tenantSet(a),
@@ -53,6 +54,10 @@ later usage is not.`
 	cmd.AddCommand(accountCommands(a.api)...)
 	cmd.AddCommand(newBypass(), newSession(), newNotice())
 	return cmd
+}
+
+func addForceDeletion(cmd *cobra.Command) {
+	cmd.Flags().Bool("force", false, "also delete a tenant whose JWTs would still be accepted, as it is not suspended")
 }
 
 // optionalTenant accepts one tenant as the argument, or none.

@@ -95,9 +95,10 @@ func newFixture(t testing.TB, db *store.Store) *fixture {
 		InForce: inForce, Store: db, CheckLimit: checkLimit, RouteNames: gateway.Routes,
 		KnownTenants: tenancy.Known, Facts: tenancy.Facts, TierOf: names.TierOf, Bans: book.Registry,
 		Bypasses: tenantapi.NewBypasses(entries, log), OfClient: func(string) []string { return nil },
-		Hits:   func(context.Context, hits.Query) *hits.Report { return hits.Sum(nil) },
-		NameOf: func(id string) string { return tenancy.Facts(id, "").TokenName },
-		Limits: cluster.Usage,
+		Hits:    func(context.Context, hits.Query) *hits.Report { return hits.Sum(nil) },
+		NameOf:  func(id string) string { return tenancy.Facts(id, "").TokenName },
+		Limits:  cluster.Usage,
+		SentJWT: func(context.Context, []string) []string { return nil },
 	}
 	keys := &keyapi.Group{
 		InForce: inForce, Store: db, CheckLimit: checkLimit, RouteNames: gateway.Routes, Facts: tenancy.Facts,

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sluice/cluster/replicated"
@@ -37,6 +38,8 @@ type Policies struct {
 
 	rejected map[string]error // the objects that a bug keeps from being applied, by kind and id; only Run uses it
 	hasCopy  bool             // the node has a copy of lost policies; only Run uses it
+
+	inForce atomic.Bool // see InForce
 
 	begun      chan struct{} // see Begin
 	loaded     chan struct{} // see Loaded
@@ -74,6 +77,8 @@ type Options struct {
 	Metrics     *telemetry.Metrics
 	Log         *slog.Logger
 	SecurityLog *event.Log
+	// OthersDiffer is [store.Options.OthersDiffer].
+	OthersDiffer func(context.Context) bool
 	// Follow is called with the objects that have changed, or with all, for those that the gateway does not apply.
 	Follow func(objects []store.Object, all bool)
 }
@@ -88,6 +93,7 @@ func New(doc *conf.Document, o Options) (*Policies, error) {
 		URL: storeURL(doc), File: SnapshotFile(doc), LostFile: lostFile(doc), Log: o.Log, Changed: p.announce,
 		Pools: o.Pools, Lost: p.reportLost, LostPolicies: p.reportLostPolicies, Unavailable: p.markLoaded,
 		State: func(err error) { o.Health.Degrade("store", err) }, Took: o.Metrics.Timing("sluice_store_seconds"),
+		OthersDiffer: o.OthersDiffer,
 	})
 	if err != nil || !p.Store.Configured() {
 		p.markLoaded()
@@ -120,6 +126,7 @@ func (p *Policies) Run(ctx context.Context) error {
 		p.apply(objects, all)
 		p.o.Health.Degrade("rejected policies", telemetry.Troubles(slices.Collect(maps.Values(p.rejected))...))
 		p.mirror.merge(objects, all)
+		p.inForce.Store(true)
 		p.o.Health.Set("policies", nil)
 		p.markLoaded()
 	})
@@ -211,6 +218,9 @@ func saveEvery(ctx context.Context, period time.Duration, save func(context.Cont
 // Loaded returns a channel that is closed when the policies are in force, however long that takes. It is also closed
 // when the database is down and no policies are on the disk, because a node must join its cluster then, too.
 func (p *Policies) Loaded() <-chan struct{} { return p.loaded }
+
+// InForce reports whether the gateway has the policies, from the database or from the disk.
+func (p *Policies) InForce() bool { return p.inForce.Load() }
 
 // Collect emits metrics of the policies and the database.
 func (p *Policies) Collect(emit telemetry.Emit) {

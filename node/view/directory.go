@@ -35,6 +35,15 @@ func (t *Tenancy) KnownInCluster(ctx context.Context, id string) bool {
 	return false
 }
 
+// SentJWT returns those of the tenants of which any node remembers a JWT of the last day.
+func (t *Tenancy) SentJWT(ctx context.Context, ids []string) (senders []string) {
+	responses, _ := t.topic.Ask(ctx, &tenancyRequest{SentJWT: ids})
+	for _, a := range responses {
+		senders = append(senders, a.SentJWT...)
+	}
+	return distinct(senders)
+}
+
 // Known implements [tenantref.Directory].
 func (t *Tenancy) Known(s tenantref.Search) (known []tenantref.KnownTenant) {
 	settings := t.d.Gateway.TenantPolicies()

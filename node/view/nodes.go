@@ -19,7 +19,7 @@ func distinct(names []string) []string { return slices.Compact(slices.Sorted(sli
 
 // Nodes returns the state of every node of the cluster, sorted by name.
 func (t *Traffic) Nodes(ctx context.Context) []clusterapi.Node {
-	responses, _, _ := t.Ask(ctx, &TrafficRequest{Node: true}, true)
+	responses, _, _ := t.Ask(ctx, &TrafficRequest{Node: true, Basis: true}, true)
 	responded, lost := map[string]*clusterapi.Node{}, map[string]clusterapi.Node{}
 	for _, response := range responses {
 		if response.Node != nil {
@@ -31,6 +31,7 @@ func (t *Traffic) Nodes(ctx context.Context) []clusterapi.Node {
 	}
 	self := *responded[t.node]
 	self.Self = true
+	self.Degraded = append(self.Degraded, databaseTrouble(responses)...)
 	if g := t.member.Current(); g != nil {
 		self.Address = g.Addr().String()
 	}

@@ -61,7 +61,8 @@ type tenancyRequest struct {
 	Uses    *int           `json:"uses,omitempty"` // asks for the tenants of the parts from this one on
 	History *tenantRequest `json:"history,omitempty"`
 	Counts  []limiter.Key  `json:"counts,omitempty"`
-	Knows   string         `json:"knows,omitempty"` // asks whether the node knows this tenant
+	Knows   string         `json:"knows,omitempty"`    // asks whether the node knows this tenant
+	SentJWT []string       `json:"sent_jwt,omitempty"` // asks which of these tenants have sent a JWT within a day
 }
 
 type tenantRequest struct {
@@ -76,6 +77,7 @@ type tenancyResponse struct {
 	History map[string][]series.Step `json:"history,omitempty"` // by route
 	Counts  []limiter.Count          `json:"counts,omitempty"`  // of the keys in the request
 	Knows   bool                     `json:"knows,omitempty"`
+	SentJWT []string                 `json:"sent_jwt,omitempty"`
 }
 
 // localTenantUse is what one node knows about a tenant.
@@ -108,6 +110,11 @@ func (t *Tenancy) local(ctx context.Context, q *tenancyRequest) *tenancyResponse
 	}
 	a.Counts, _ = t.d.Limits.Counts(ctx, q.Counts) // none while the limiter stops
 	a.Knows = q.Knows != "" && t.KnownHere(q.Knows)
+	for _, id := range q.SentJWT {
+		if t.d.LastSeen.SentJWT(id, time.Now().Add(-24*time.Hour)) {
+			a.SentJWT = append(a.SentJWT, id)
+		}
+	}
 	if q.History != nil {
 		a.History = t.localHistory(q.History)
 	}

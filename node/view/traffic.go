@@ -32,6 +32,7 @@ type Traffic struct {
 	Signals func() []alert.Signal
 	hits    func() map[string]uint64 // of bans, by target
 	State   func() *clusterapi.Node  // returns the state of this node
+	Basis   func() Basis             // returns that of this node
 }
 
 // NewTraffic returns the traffic of this node, whose series are in live.
@@ -51,6 +52,7 @@ type TrafficRequest struct {
 	Hits    bool            `json:"hits,omitempty"`
 	Totals  []time.Duration `json:"totals,omitempty"` // windows for which only the total of all requests is needed
 	Node    bool            `json:"node,omitempty"`   // asks for the node's state
+	Basis   bool            `json:"basis,omitempty"`
 
 	NoHealthChecks bool `json:"no_checks,omitempty"`
 
@@ -74,6 +76,7 @@ type TrafficResponse struct {
 	Totals [][]byte          `json:"totals,omitempty"`
 	Node   *clusterapi.Node  `json:"node,omitempty"`
 	Lost   []clusterapi.Node `json:"lost,omitempty"`
+	Basis  Basis             `json:"basis,omitzero"`
 
 	Customers *outage.Report `json:"customers,omitempty"`
 
@@ -115,6 +118,9 @@ func (t *Traffic) local(_ context.Context, q *TrafficRequest) *TrafficResponse {
 	}
 	if q.Hits {
 		a.Hits = t.hits()
+	}
+	if q.Basis {
+		a.Basis = t.Basis()
 	}
 	if q.Node {
 		a.Node, a.Lost = t.State(), deadNodes(t.member)

@@ -53,12 +53,14 @@ type Tenants struct {
 type Tenant struct {
 	Name    string `json:"n"`
 	LastSec int64  `json:"l"`           // time of its last request, in Unix seconds
+	JWTSec  int64  `json:"j,omitempty"` // time of its last request with a JWT; 0: none had one
 	Tier    string `json:"t,omitempty"` // tier in its last token that had one; "": none had
 	Limited int64  `json:"r,omitempty"` // number of requests in the last hour that were refused with 429
 }
 
 type tenant struct {
 	last    atomic.Int64
+	lastJWT atomic.Int64
 	tier    atomic.Pointer[string]
 	limited atomic.Pointer[counts] // nil: no request has been refused
 }
@@ -104,10 +106,23 @@ func (t *Tenants) Names() shardmap.Keys { return t.load() }
 // Note records a request of the tenant at this time. tier is the tier in its token. An empty tier leaves the
 // last one unchanged, since API keys have none.
 func (t *Tenants) Note(name, tier string, at time.Time, limited bool) {
+	t.note(name, tier, at.Unix(), limited)
+}
+
+// NoteJWT is [Tenants.Note] for a request that a JWT has authenticated.
+func (t *Tenants) NoteJWT(name, tier string, at time.Time, limited bool) {
 	now := at.Unix()
+	known := t.note(name, tier, now, limited)
+	if known != nil && known.lastJWT.Load() < now {
+		known.lastJWT.Store(now)
+	}
+}
+
+// note returns the tenant, or nil when there is no room.
+func (t *Tenants) note(name, tier string, now int64, limited bool) *tenant {
 	known := t.find(name, now)
 	if known == nil {
-		return
+		return nil
 	}
 	if known.last.Load() < now {
 		known.last.Store(now)
@@ -121,6 +136,13 @@ func (t *Tenants) Note(name, tier string, at time.Time, limited bool) {
 	if limited {
 		known.refused().add(now, 1)
 	}
+	return known
+}
+
+// SentJWT reports whether a tenant has sent a JWT since a time.
+func (t *Tenants) SentJWT(name string, since time.Time) bool {
+	known, ok := t.load().Get(name)
+	return ok && known.lastJWT.Load() >= since.Unix()
 }
 
 // Last returns the time of a tenant's last request, or the zero time if it is not recorded.
@@ -194,7 +216,7 @@ func (t *Tenants) Part(i int, now time.Time) (list []Tenant) {
 	names, _ := all.Shard(i)
 	for name := range names {
 		one, _ := all.Get(name)
-		s := Tenant{Name: name, LastSec: one.last.Load()}
+		s := Tenant{Name: name, LastSec: one.last.Load(), JWTSec: one.lastJWT.Load()}
 		if tier := one.tier.Load(); tier != nil {
 			s.Tier = *tier
 		}
@@ -223,9 +245,11 @@ func (t *Tenants) Restore(text []byte) error {
 		return err
 	}
 	for _, s := range all {
-		at := time.Unix(s.LastSec, 0)
-		t.Note(s.Name, s.Tier, at, false)
-		if known := t.find(s.Name, s.LastSec); known != nil && s.Limited > 0 {
+		if s.JWTSec > 0 {
+			t.NoteJWT(s.Name, "", time.Unix(s.JWTSec, 0), false)
+		}
+		known := t.note(s.Name, s.Tier, s.LastSec, false)
+		if known != nil && s.Limited > 0 {
 			known.refused().add(time.Now().Unix(), uint64(s.Limited))
 		}
 	}

@@ -190,6 +190,20 @@ func (ks *KeyStore) AwaitKeys(ctx context.Context) (err error) {
 	return err
 }
 
+// Count returns how many key sets are in use, and how many of them have a key.
+func (ks *KeyStore) Count() (inUse, withKeys int) {
+	for _, s := range *ks.live.Load() {
+		if !s.inUse() {
+			continue
+		}
+		inUse++
+		if set := s.set.Load(); set != nil && len(set.keys) > 0 {
+			withKeys++
+		}
+	}
+	return inUse, withKeys
+}
+
 // Trouble returns which of the key sets at these URLs cannot be fetched or have no key that can be used, or nil.
 func (ks *KeyStore) Trouble(urls []string) error {
 	var list []error

@@ -140,6 +140,27 @@ func (m *Meter) HasUsage(ctx context.Context, tenant string) bool {
 	return err == nil && len(tally.Report().Rows) > 0
 }
 
+// ServedWithoutKey reports whether the database has requests of the last day that a tenant has made without an API key.
+// It reports false if the database fails.
+func (m *Meter) ServedWithoutKey(ctx context.Context, tenant string) bool {
+	now := m.now()
+	from := now.Add(-24 * time.Hour).UTC().Format(time.RFC3339)
+	q, err := usage.ParseQuery(url.Values{"tenant": {tenant}, "by": {"key"}, "from": {from}}, m.zone(), now)
+	if err != nil {
+		return false
+	}
+	tally, err := m.store.Usage(ctx, q, now)
+	if err != nil {
+		return false
+	}
+	for _, row := range tally.Report().Rows {
+		if row.Of[0] == "" && row.Served() > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // Report returns the usage of all nodes that the parameters of the API ask for. Its errors include
 // *usage.ParameterError, usage.ErrTooLarge and store.ErrDown.
 func (m *Meter) Report(ctx context.Context, parameters url.Values) (*usage.Report, error) {

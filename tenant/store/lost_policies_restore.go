@@ -36,6 +36,9 @@ func (s *Store) RestoreLostPolicies(ctx context.Context, by Entry) (Restored, er
 	if c == nil {
 		return Restored{}, ErrAbsent
 	}
+	if err := s.CheckShared(ctx); err != nil {
+		return Restored{}, err
+	}
 	// A backup of the lost database may still be restored. With lower numbers, the revocations of the copy would seem to be
 	// earlier than that backup's entries in the audit log, which would then lift them.
 	if _, err := s.exec(ctx, "UPDATE sequence SET n = $1 WHERE n < $1", c.revision); err != nil {

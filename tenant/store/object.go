@@ -82,7 +82,7 @@ func (o *Object) Matches(match int64) bool {
 func (s *Store) Put(
 	ctx context.Context, by Entry, match int64, kind, id string, body json.RawMessage,
 ) (now Object, err error) {
-	err = s.change(ctx, func(tx *txn) { now = tx.set(by, match, kind, id, body) })
+	err = s.changeBy(ctx, &by, func(tx *txn) { now = tx.set(by, match, kind, id, body) })
 	if err == nil {
 		s.changed(by, []Object{now})
 	}

@@ -21,7 +21,7 @@ type Tx struct {
 func (s *Store) Change(ctx context.Context, by Entry, f func(*Tx) error) error {
 	var t *Tx
 	var rejected error
-	err := s.change(ctx, func(tx *txn) {
+	err := s.changeBy(ctx, &by, func(tx *txn) {
 		t = &Tx{s: s, tx: tx, by: by}
 		tx.exec("UPDATE sequence SET n = n") // the row for which all writers queue
 		rejected = f(t)

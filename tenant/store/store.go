@@ -2,8 +2,10 @@ package store
 
 import (
 	"cmp"
+	"context"
 	"database/sql"
 	"log/slog"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,6 +36,9 @@ type Store struct {
 	postponed  atomic.Pointer[postponement]
 	clock      atomic.Pointer[serverTime]
 	pruning    pruning
+
+	sqliteFile   string
+	othersDiffer func(context.Context) bool
 
 	lostCopy           atomic.Pointer[lostCopy] // nil: none; only Follow replaces it
 	lostCopyUnsaved    atomic.Bool              // lostFile is outdated
@@ -82,6 +87,9 @@ type Options struct {
 	// Unavailable is called at most once while Follow runs: when the database is down, and there is no file of last
 	// known objects either. It must not block. It may be nil.
 	Unavailable func()
+	// OthersDiffer reports whether another node has another [Identity]: see [Store.CheckShared]. It may block briefly.
+	// It may be nil.
+	OthersDiffer func(context.Context) bool
 	// Took is called with the duration of each call. It must not block. It may be nil.
 	Took func(time.Duration)
 	// Timeout limits one call. Default: 5 seconds
@@ -96,7 +104,7 @@ func Open(o Options) (*Store, error) {
 		log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)), file: o.File, took: o.Took, changed: o.Changed,
 		timeout: cmp.Or(o.Timeout, callTimeout), compareInterval: compareInterval, migrationRetry: migrationRetry,
 		wakeup: wait.NewSignal(), probeNow: wait.NewSignal(), lost: o.Lost,
-		lostFile: o.LostFile, reportLostPolicies: o.LostPolicies,
+		lostFile: o.LostFile, reportLostPolicies: o.LostPolicies, othersDiffer: o.OthersDiffer,
 		giveUp: func() {}, slowAfter: slowAfter, downAfter: downAfter,
 	}
 	if o.Unavailable != nil {
@@ -124,6 +132,9 @@ func Open(o Options) (*Store, error) {
 	}
 	s.pool = p
 	s.db, s.postgres = p.db, p.postgres
+	if !s.postgres {
+		s.sqliteFile = strings.TrimPrefix(o.URL, "sqlite://")
+	}
 	s.release = sync.OnceValue(func() error { return pools.release(p) })
 	s.health.log, s.health.onChange = s.log.With("engine", s.Dialect()), o.State
 	return s, nil

@@ -17,7 +17,7 @@ type TenantChange struct {
 // ChangeTenants makes all changes in one transaction, or none, and returns the changed objects. Each has its entry in
 // the audit log. Errors: ErrChanged or ErrAbsent with only the object that is not as expected, ErrDown.
 func (s *Store) ChangeTenants(ctx context.Context, by Entry, changes []TenantChange) (changed []Object, err error) {
-	err = s.change(ctx, func(tx *txn) {
+	err = s.changeBy(ctx, &by, func(tx *txn) {
 		changed = nil
 		for _, c := range changes {
 			var objects []Object
@@ -78,6 +78,9 @@ func (s *Store) deleteTenant(tx *txn, by Entry, match int64, id string) []Object
 	tx.recordDeletion(id, by, deletion)
 	return all
 }
+
+// IsSuspendedTenant reports whether o has a suspension, which a deletion of the tenant leaves.
+func (o *Object) IsSuspendedTenant() bool { return o.Kind == KindTenant && suspensionIn(o.Body) != nil }
 
 // suspensionIn returns settings that have only the suspension of the given ones, or nil without one.
 func suspensionIn(settings json.RawMessage) json.RawMessage {

@@ -71,6 +71,7 @@ type Call struct {
 	status    int
 	responded bool   // the handler has sent a whole response
 	sent      []byte // its body
+	shared    bool   // CheckShared has succeeded
 }
 
 // IsTrue reports whether a valid boolean parameter is true.

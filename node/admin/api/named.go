@@ -72,7 +72,7 @@ func (n named[T, P]) put(c *Call) error {
 		}
 	}
 	if c.DryRun {
-		return c.OK(store.Body[T, P](given))
+		return c.Result(store.Body[T, P](given), c.CheckShared())
 	}
 	return n.Write(c, name, match, status, store.Body[T, P](given))
 }

@@ -38,8 +38,23 @@ func (c *Call) Put(kind, id string, match int64, status int, body any) (store.Ob
 	return o, StoreError(kind, o, id, err)
 }
 
-// CheckRevision returns the error that [Call.Put] would return because of match. It is for dry runs.
+// CheckShared returns the error that [Call.Put] would return because the nodes use different databases. It is for dry
+// runs, and asks the other nodes once for each call.
+func (c *Call) CheckShared() error {
+	if !c.DryRun || c.shared {
+		return nil
+	}
+	err := c.env.Store.CheckShared(c.R.Context())
+	c.shared = err == nil
+	return StoreError("", store.Object{}, "", err)
+}
+
+// CheckRevision returns the error that [Call.Put] would return because of match or of [Call.CheckShared]. It is for dry
+// runs.
 func (c *Call) CheckRevision(kind, id string, match int64) error {
+	if err := c.CheckShared(); err != nil {
+		return err
+	}
 	now, err := c.Get(kind, id)
 	if err != nil && !HasStatus(err, http.StatusNotFound) {
 		return err
@@ -122,6 +137,9 @@ func StoreError(kind string, now store.Object, id string, err error) error {
 		return stale(kind, id, now.Revision)
 	case errors.Is(err, store.ErrDown):
 		return Unavailable(store.Explain(err))
+	case errors.Is(err, store.ErrNotShared):
+		return Unavailable("Nothing was changed, because another node of the cluster uses another database, and would " +
+			"not apply the change. Set store.url to one that all nodes share, such as PostgreSQL.")
 	case errors.Is(err, store.ErrNoDatabase):
 		return Unavailable(NoDatabase +
 			" Set store.url to one that all nodes of the cluster share, such as PostgreSQL.")

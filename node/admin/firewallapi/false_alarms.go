@@ -123,9 +123,10 @@ func (g *Group) allowRequest(c *api.Call) error {
 	if x.Others, err = g.othersOf(c.R.Context(), x, id); err != nil {
 		return err
 	}
-	if !c.DryRun {
-		err = g.writeExclusions(c, x, given.Reason)
+	if c.DryRun {
+		return c.Result(x, c.CheckShared())
 	}
+	err = g.writeExclusions(c, x, given.Reason)
 	return c.Result(x, err)
 }
 

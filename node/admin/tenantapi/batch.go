@@ -85,11 +85,18 @@ func (g *Group) changeTenants(c *api.Call) error {
 			return err
 		}
 	}
+	if _, err := g.checkDeletions(c, changes); err != nil {
+		return err
+	}
 	return c.NoContent()
 }
 
 // writeChanges makes changes in one transaction with the call's entries in the audit log, and responds.
 func (g *Group) writeChanges(c *api.Call, changes []store.TenantChange) error {
+	served, err := g.checkDeletions(c, changes)
+	if err != nil {
+		return err
+	}
 	changed, err := g.Store.ChangeTenants(c.R.Context(), c.EntryAt(time.Now(), http.StatusNoContent), changes)
 	if err != nil {
 		var at store.Object
@@ -99,6 +106,10 @@ func (g *Group) writeChanges(c *api.Call, changes []store.TenantChange) error {
 		return api.StoreError(store.KindTenant, at, at.ID, err)
 	}
 	c.Audited = true
+	if len(served) > 0 {
+		c.Warn("Tokens outlive a deletion, so those of " + api.Listed(served) + " are still accepted, with the limits " +
+			"of their tier. A suspension rejects them.")
+	}
 	warnOfSuspensions(c, changes, changed)
 	g.warnOfExceptions(c, changes)
 	return c.NoContent()

@@ -36,6 +36,10 @@ type Group struct {
 	Bypasses     api.Temporary[Bypass]
 	Bans         *bans.Registry // only read, to warn of the ban exceptions of a deleted tenant
 
+	// These tell which tenants have used credentials within a day that a deletion does not revoke.
+	SentJWT          func(ctx context.Context, ids []string) (senders []string)
+	ServedWithoutKey func(ctx context.Context, id string) bool // nil when usage is off
+
 	// These are for the preview of a tier.
 	Plan  func(tenant, tier string) plan.Input
 	Usage preview.Usage // nil when usage is off

@@ -164,7 +164,7 @@ func (g *Group) putTier(c *api.Call) error {
 	if c.DryRun {
 		body.ReplacesFile, body.ETag = false, ""
 		body.Name, body.Source = name, "api"
-		return c.OK(body)
+		return c.Result(body, c.CheckShared())
 	}
 	t := store.Tier{Limit: body.Limit, Limits: body.Limits, SideLimits: body.SideLimits, Notes: body.Notes}
 	if was.SideLimits != nil { // without the empty list, a node of 0.11.0 warns that the tier has lost a limit

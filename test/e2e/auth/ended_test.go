@@ -152,9 +152,9 @@ func TestADeletionRefillsNoQuotaAndEndsTheBill(t *testing.T) {
 		return strings.Contains(p.command(0, "", "usage", "--from", since(), "-o", "invoice"), ",served,,requests,3,")
 	})
 
-	said := p.command(1, "tenants: {}", "config", "apply", "-f", "-", "--prune", "--dry-run")
+	said := p.command(1, "tenants: {}", "config", "apply", "-f", "-", "--prune", "--force", "--dry-run")
 	wantParts(t, said, "billing_id: cus_1", "API key "+key.ID, "credit order-7: what is left of 50")
-	p.command(0, "tenants: {}", "config", "apply", "-f", "-", "--prune")
+	p.command(0, "tenants: {}", "config", "apply", "-f", "-", "--prune", "--force")
 	deleted := time.Now()
 	testkit.Await(t, "the deletion applies, and its second has passed", func() bool {
 		return time.Now().Unix() > deleted.Unix() && p.client.Get("/account/nothing", key.sent()).Status == 401

@@ -40,7 +40,7 @@ func TestUsageIsChargedReportedAndBilledAlike(t *testing.T) {
 		}
 		return nil
 	})
-	run("tenant", "delete", "acme", "--reason", "contract ended")
+	run("tenant", "delete", "acme", "--force", "--reason", "contract ended")
 
 	waiting := run("usage", "waiting", "--tenant", "acme")
 	hourHasEnded := billing.total() > 0

@@ -269,7 +269,7 @@ func changePolicies(t *testing.T, p *policyCluster) {
 	p.awaitOnAll(attack, auth, p.acme, 403, "")
 	p.command("config", "apply", "-f", file)
 	p.awaitOnAll(attack, auth, p.acme, 200, "90000")
-	p.command("tenant", "delete", "acme", "--reason", "contract ended")
+	p.command("tenant", "delete", "acme", "--force", "--reason", "contract ended")
 	p.command("tenant", "set", "acme", "--tier", "premium")
 	p.awaitOnAll("/items/1", auth, p.acme, 200, "6500")
 

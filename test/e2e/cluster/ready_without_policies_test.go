@@ -99,3 +99,20 @@ func TestNodesThatAllLackTheDatabaseDoNotWaitForEachOther(t *testing.T) {
 		})
 	}
 }
+
+func TestANewNodeIsUnreadyWithoutThePoliciesThatOthersHave(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Start(t)
+	way := testkit.StartFaultProxy(t, db.Addr())
+	tasks, _ := newTasks(t, 2, strings.Replace(db.URL, db.Addr(), way.Addr, 1))
+	old, fresh := tasks.Nodes[0], tasks.Nodes[1]
+	old.Start()
+	way.Set(testkit.Refuse)
+	old.WaitOutput(`policies cannot be read from the database`, testkit.Timeout)
+	fresh.Launch()
+	fresh.WaitOutput(`ERROR.*it has no policies, and other nodes are ready with them`, testkit.Timeout)
+	wantUnreadyForPolicies(t, fresh, "the database does not answer")
+
+	way.Set(testkit.Pass)
+	fresh.AwaitReady()
+}

@@ -29,7 +29,7 @@ var changesNoPolicy = regexp.MustCompile(`^GET |session|keys:(install|use|remove
 // flagsWithoutSetting say how a change is made, or how its input is read.
 var flagsWithoutSetting = []string{
 	"dry-run", "create", "by-name", "reason", "wait", "idempotency-key", "hash", "ignore-column", "restore-revoked",
-	"upgrade", "top",
+	"upgrade", "top", "force",
 }
 
 // limitOptions are the flags of the limit at a path, which is empty or ends with a slash.

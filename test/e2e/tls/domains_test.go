@@ -103,7 +103,7 @@ func TestCustomerDomainsFromAddToRequest(t *testing.T) {
 		t.Errorf("%d orders name the certificate that they replace, want 1", got)
 	}
 
-	if err := n.api(http.MethodDelete, "/tenants/acme", nil, nil); err != nil {
+	if err := n.api(http.MethodDelete, "/tenants/acme?force=true", nil, nil); err != nil {
 		t.Fatal(err)
 	}
 	testkit.Await(t, "the end of a deleted tenant's domain", func() bool {

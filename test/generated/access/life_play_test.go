@@ -137,7 +137,7 @@ func (l *life) call(s model.Step, want model.Result) reply {
 		raise := object{"limit": object{"requests": 2_100_000_000}, "for": "1d", "reason": "launch"}
 		return l.callAs(s, "POST", tenant+"/raise?create=true", raise)
 	case model.Delete:
-		return l.callAs(s, "DELETE", tenant, nil)
+		return l.callAs(s, "DELETE", tenant+"?force=true", nil)
 	case model.Apply:
 		return l.apply(s)
 	case model.Claim:
@@ -269,7 +269,7 @@ func (l *life) await(what string, holds func(node int) bool) {
 func (l *life) tidy() {
 	for _, tenant := range append([]string{"marker"}, lifeTenants...) {
 		l.operate(0, "POST", "/tenants/"+l.prefix+tenant+"/resume", nil)
-		l.operate(0, "DELETE", "/tenants/"+l.prefix+tenant, nil)
+		l.operate(0, "DELETE", "/tenants/"+l.prefix+tenant+"?force=true", nil)
 	}
 	for target := range l.model.Bans {
 		l.operate(0, "DELETE", "/bans/"+url.PathEscape(l.target(target)), nil)

@@ -32,6 +32,7 @@ paths:
       tags: [tenants]
       parameters:
         - {name: dry_run, in: query, description: "true: only check the settings.", schema: {type: boolean}}
+        - &force {name: force, in: query, description: "true: also delete a tenant that has sent a JWT within a day and is not suspended. Its JWTs are still accepted.", schema: {type: boolean}}
       requestBody:
         required: true
         content:
@@ -118,11 +119,12 @@ paths:
         "201": *tenant
     delete:
       summary: Delete all settings of a tenant, and its API keys
-      description: It also deletes domains and credits. A suspension stays until it is resumed. Later usage is not billed to the tenant's billing id.
+      description: It also deletes domains and credits. A suspension stays until it is resumed. Later usage is not billed to the tenant's billing id. A tenant that has sent a JWT within a day gets 409 unless it is suspended.
       x-role: admin
       tags: [tenants]
       parameters:
         - *id
+        - *force
         - {$ref: "#/components/parameters/ifMatch"}
       responses:
         "204": {description: The settings are deleted.}
