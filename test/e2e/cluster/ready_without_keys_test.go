@@ -43,7 +43,7 @@ func TestANewNodeIsUnreadyWithoutTheKeysThatOthersHave(t *testing.T) {
 			} else {
 				wantCommand(t, old, 0, "", "drain")
 			}
-			fresh.AwaitReady()
+			cli.Says(t, 0, []string{"The node is ready"}, "status", "--ready", "-c", fresh.Config)
 		})
 	}
 }

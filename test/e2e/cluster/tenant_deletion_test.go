@@ -9,6 +9,7 @@ import (
 
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/pgtest"
 	"sluice/test/internal/cli"
 	"sluice/test/internal/gateways"
 )
@@ -24,7 +25,7 @@ func wantCommand(t *testing.T, g *testkit.Gateway, code int, text, line string) 
 
 func TestATenantWithJWTsIsDeletedOnlyWhenSuspendedOrByForce(t *testing.T) {
 	t.Parallel()
-	tasks, acme := newTasks(t, 2, "sqlite://"+filepath.Join(t.TempDir(), "shared.db"))
+	tasks, acme := newTasks(t, 2, pgtest.Start(t).URL)
 	tasks.Start()
 	gateways.AwaitMembers(t, tasks.Nodes)
 	asked, serving := tasks.Nodes[0], tasks.Nodes[1]
@@ -55,5 +56,7 @@ func TestATenantWithJWTsIsDeletedOnlyWhenSuspendedOrByForce(t *testing.T) {
 	}
 	wantCommand(t, asked, 0, "", "tenant suspend acme --reason left")
 	wantCommand(t, asked, 0, "the suspension of acme holds", "tenant delete acme")
-	testkit.Await(t, "the suspension", func() bool { return asked.Client(t).Get("/", acme).Status == http.StatusForbidden })
+	testkit.Await(t, "the suspension", func() bool {
+		return asked.Client(t).Get("/", acme).Status == http.StatusForbidden
+	})
 }
