@@ -37,7 +37,8 @@ func (f *newFile) withIssuer(
 	if err != nil {
 		return err
 	}
-	files, err := apifile.Write(issuer, service, apifile.Options{Path: api, OwnLogs: f.forService(), Compile: compile})
+	options := apifile.Options{Path: api, Include: includeValue(api), OwnLogs: f.forService(), Compile: compile}
+	files, err := apifile.Write(issuer, service, options)
 	if err != nil {
 		return err
 	}
@@ -63,14 +64,19 @@ func (f *newFile) withIssuer(
 		return err
 	}
 
+	return f.reportFiles(cmd, files, paths, f.nextStep(writesMain))
+}
+
+// reportFiles says what was written. The first of the paths is that of the service's file.
+func (f *newFile) reportFiles(cmd *cobra.Command, files *apifile.Files, paths []string, nextStep string) error {
 	out := printable{cmd.ErrOrStderr()}
-	fmt.Fprintf(out, "Wrote %s. %s\n", strings.Join(paths, " and "), f.nextStep(writesMain))
+	fmt.Fprintf(out, "Wrote %s. %s\n", strings.Join(paths, " and "), nextStep)
 	for _, note := range files.Notes {
 		fmt.Fprintln(out, note)
 	}
-	for _, name := range apifile.Variables {
+	for _, name := range files.Variables {
 		if os.Getenv(name) != "" {
-			fmt.Fprintf(out, "The variable %s is set in this shell, and replaces its default in %s.\n", name, api)
+			fmt.Fprintf(out, "The variable %s is set in this shell, and replaces its default in %s.\n", name, paths[0])
 		}
 	}
 	return f.out.Result(cmd, members{"file": f.path, "written": paths, "remarks": []members{}})
@@ -142,11 +148,16 @@ func copyPermissions(path, model string) error {
 	return os.Chmod(path, info.Mode().Perm())
 }
 
-func (f *newFile) nextStep(wroteMain bool) string {
-	config := ""
-	if filepath.Clean(f.path) != localConfig {
-		config = " --config " + f.path
+// configFlag returns what a further command needs to find the configuration.
+func (f *newFile) configFlag() string {
+	if filepath.Clean(f.path) == localConfig {
+		return ""
 	}
+	return " --config " + f.path
+}
+
+func (f *newFile) nextStep(wroteMain bool) string {
+	config := f.configFlag()
 	switch {
 	case !wroteMain:
 		return f.path + " includes it, and was kept. Check both with: sluice check" + config

@@ -1,9 +1,9 @@
 package apifile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"net/url"
 	"regexp"
 	"slices"
@@ -18,7 +18,8 @@ import (
 type Issuer struct {
 	URL, Audience string
 	TenantClaim   string
-	TierClaim     string // may be empty
+
+	TierClaim, PermissionsClaim string // may be empty
 
 	notes []string
 }
@@ -43,7 +44,39 @@ func NamedIssuer(issuer, audience string) (*Issuer, error) {
 			"tenant in another claim, change tenant_claim.",
 		noTier,
 	}
-	return &Issuer{URL: issuer, Audience: audience, TenantClaim: organizationClaim, notes: notes}, nil
+	i := &Issuer{URL: issuer, Audience: audience, TenantClaim: organizationClaim, notes: notes}
+	i.PermissionsClaim = rolesClaim(issuer)
+	return i, nil
+}
+
+// summary says whom the file trusts, and what to change if init has guessed wrong.
+func (i *Issuer) summary() []string {
+	trust := fmt.Sprintf("The gateway trusts tokens of %s for %s. The claim %s names the tenant.",
+		i.URL, i.Audience, i.TenantClaim)
+	permissions := fmt.Sprintf("The claim %s has the permissions. If your provider puts them into another, set "+
+		"permissions_claim.", cmp.Or(i.PermissionsClaim, "permissions"))
+	return slices.Concat([]string{trust}, i.notes, []string{permissions})
+}
+
+// These match the issuers of some providers.
+var (
+	keycloakIssuer = regexp.MustCompile(`/realms/[^/]+$`)
+	cognitoIssuer  = regexp.MustCompile(`^https://cognito-idp\.`)
+	entraIssuer    = regexp.MustCompile(`^https://(login\.microsoftonline\.\w+|sts\.windows\.net|.+\.ciamlogin\.com)/`)
+)
+
+// rolesClaim returns the claim in which a provider has the roles that its administrator assigns, or "". It is never
+// one with scopes, because a client may be free to ask for any of those.
+func rolesClaim(issuer string) string {
+	switch {
+	case keycloakIssuer.MatchString(issuer):
+		return "realm_access.roles"
+	case cognitoIssuer.MatchString(issuer):
+		return "cognito:groups"
+	case entraIssuer.MatchString(issuer):
+		return "roles"
+	}
+	return ""
 }
 
 // IssuerOf returns the issuer of an access token, as a user has pasted it. An error says what to do instead.
@@ -59,6 +92,12 @@ func IssuerOf(pasted string) (*Issuer, error) {
 	issuer.URL, _ = token.Claims["iss"].(string)
 	if err := issuer.findAudience(token); err != nil {
 		return nil, err
+	}
+	if err := token.CheckForm(""); err != nil {
+		return nil, fmt.Errorf("the gateway would reject this token. %w. Give another token", err)
+	}
+	if !token.Has("permissions") {
+		issuer.PermissionsClaim = rolesClaim(issuer.URL)
 	}
 	issuer.findTenant(token)
 	issuer.findTier(token)
@@ -92,11 +131,22 @@ func isIssuerURL(text string) bool {
 var providersAudience = regexp.MustCompile(`^(.*/userinfo|.*\.auth0\.com/api/v2/|account|` +
 	`00000003-0000-0000-c000-000000000000|https://graph\.microsoft\.com/?)$`)
 
+// keycloaksClient matches Keycloak's own clients, which it adds to aud for each user who has one of their roles.
+var keycloaksClient = regexp.MustCompile(`^(realm-management|broker|(account|security-admin)-console|admin-cli|.+-realm)$`)
+
+func (i *Issuer) isProvidersOwn(audience string) bool {
+	ofKeycloak := keycloakIssuer.MatchString(i.URL) && keycloaksClient.MatchString(audience)
+	return ofKeycloak || providersAudience.MatchString(audience)
+}
+
+// audienceClaims are those in which the gateway looks for the audience, in this order.
+var audienceClaims = []string{"aud", "client_id", "azp"}
+
 // findAudience takes the only audience that is not the provider's. Like the gateway, it takes the client of a token
 // without aud.
 func (i *Issuer) findAudience(token *auth.Unverified) error {
 	var claim string
-	for _, claim = range []string{"aud", "client_id", "azp"} {
+	for _, claim = range audienceClaims {
 		if _, present := token.Claims[claim]; present {
 			break
 		}
@@ -112,14 +162,14 @@ func (i *Issuer) findAudience(token *auth.Unverified) error {
 			own = nil // the gateway rejects such a claim as a whole
 			break
 		}
-		if text != "" && !providersAudience.MatchString(text) && !slices.Contains(own, text) {
+		if text != "" && !i.isProvidersOwn(text) && !slices.Contains(own, text) {
 			own = append(own, text)
 		}
 	}
 	switch {
 	case len(own) == 0:
 		return errors.New("the token has no audience of your API. With Auth0, ask for the API's identifier as the " +
-			"audience at the login. With Keycloak, add an audience mapper to the client")
+			"audience at the login. With Keycloak, add an audience mapper to the client. With others, add the claim aud")
 	case len(own) > 1:
 		return errors.New("the token is for several APIs. To name yours, " + useFlags)
 	case !isPlainText(own[0]):
@@ -133,98 +183,6 @@ func (i *Issuer) findAudience(token *auth.Unverified) error {
 	return nil
 }
 
-// These are the usual names of custom claims.
-var (
-	tenantWords = []string{"org_id", "organization_id", "tenant_id", "tenant"}
-	tierWords   = []string{"tier", "plan"}
-)
-
-// findTenant prefers the claims of Auth0, Keycloak, Clerk and Entra ID, in this order.
-func (i *Issuer) findTenant(token *auth.Unverified) {
-	known := []string{organizationClaim, "organization", "o.id", "tid"}
-	found := customClaims(token, tenantWords...)
-	known = slices.DeleteFunc(known, func(claim string) bool { return !token.Has(claim) })
-	if len(known) > 0 {
-		i.TenantClaim = known[0]
-		others := slices.DeleteFunc(found, func(claim string) bool { return slices.Contains(known, claim) })
-		if others = append(known[1:], others...); len(others) > 0 {
-			i.note("If your customers are not told apart by %s, set tenant_claim to another claim of the token: %s",
-				i.TenantClaim, strings.Join(others, " "))
-		}
-		return
-	}
-	switch {
-	case len(found) == 1:
-		i.TenantClaim = found[0]
-	case len(found) > 1:
-		i.TenantClaim = "sub"
-		i.note("Several claims could name the tenant, so EACH USER IS A TENANT with a quota of their own. Set "+
-			"tenant_claim to the right one of: %s", strings.Join(found, " "))
-	case token.OfMachine() || !token.Has("sub"):
-		i.TenantClaim = organizationClaim
-		i.note("This is a machine's token without an organization, so it gets 403 until you run: " +
-			"sluice tenant set TENANT --add-client CLIENT")
-	default:
-		i.TenantClaim = "sub"
-		i.note("The token names no organization, so EACH USER IS A TENANT with a quota of their own. If your " +
-			"customers are organizations, log in through one, and run init again with that token and --force.")
-	}
-}
-
-const noTier = "All tenants have the tier standard. To change that, set tier_claim, or run: " +
-	"sluice tenant set TENANT --tier premium"
-
-func (i *Issuer) findTier(token *auth.Unverified) {
-	found := customClaims(token, tierWords...)
-	found = slices.DeleteFunc(found, func(claim string) bool { return token.Tier(claim) == "" })
-	if len(found) != 1 {
-		i.note(noTier)
-		return
-	}
-	i.TierClaim = found[0]
-	if !slices.Contains([]string{"standard", "premium", "enterprise"}, token.Tier(i.TierClaim)) {
-		i.note("The token's tier is none of standard, premium and enterprise, so it counts as standard. Give the " +
-			"tiers your own names.")
-	}
-}
-
-// noteCognitoAttributes names the custom attributes that could be the tenant or the tier, but are not safe to take.
-func (i *Issuer) noteCognitoAttributes(token *auth.Unverified) {
-	for _, word := range slices.Concat(tenantWords, tierWords) {
-		if claim := "custom:" + word; token.Has(claim) {
-			i.note("The claim %s is not used, because Cognito lets users edit their attributes by default. Use it only "+
-				"if no app client may write it.", claim)
-		}
-	}
-}
-
 func (i *Issuer) note(format string, args ...any) {
 	i.notes = append(i.notes, fmt.Sprintf(format, args...))
-}
-
-var (
-	// namespace matches the URL with which Auth0 lets the name of a custom claim begin.
-	namespace = regexp.MustCompile(`^https?://[\w.:/-]+/`)
-	// editedByUser matches the names of Auth0, Supabase and Clerk for data that users can change themselves.
-	editedByUser = regexp.MustCompile(`(?i)(user|unsafe)[_-]?meta`)
-)
-
-// customClaims returns the names of the token's claims that are called like one of the words: plain or after a
-// namespace, at the top or in app_metadata.
-func customClaims(token *auth.Unverified, words ...string) (found []string) {
-	for _, claim := range slices.Sorted(maps.Keys(token.Claims)) {
-		if editedByUser.MatchString(claim) {
-			continue
-		}
-		name := namespace.ReplaceAllString(claim, "")
-		for _, word := range words {
-			switch {
-			case name == word && token.Has(claim):
-				found = append(found, claim)
-			case name == "app_metadata" && token.Has(claim+"."+word):
-				found = append(found, claim+"."+word)
-			}
-		}
-	}
-	return found
 }

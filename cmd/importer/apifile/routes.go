@@ -74,7 +74,7 @@ func (r *routes) addUploads() {
 		if !o.TakesFile {
 			continue
 		}
-		r.add(&r.uploads, route{path: withSubfolders(o.pattern), method: o.Method, upload: true})
+		r.add(&r.uploads, route{path: r.uploadPattern(o), method: o.Method, upload: true})
 		// FastAPI redirects /files to /files/, but the client sends the file to both.
 		if short, hasSlash := strings.CutSuffix(o.pattern, "/"); hasSlash && short != "" {
 			r.add(&r.uploads, route{path: short, method: o.Method, upload: true})
@@ -83,6 +83,21 @@ func (r *routes) addUploads() {
 	for _, upload := range r.uploads {
 		r.guardAdminPrefixes(upload)
 	}
+}
+
+// uploadPattern returns the pattern of the route for an upload. A document cannot say that a last parameter takes
+// slashes, so that is assumed unless the route would then also take the requests of another operation.
+func (r *routes) uploadPattern(o operation) string {
+	if !o.exact || !strings.HasSuffix(o.pattern, "}") || pathParameter.MatchString(o.pattern) {
+		return withSubfolders(o.pattern)
+	}
+	isDeeper := func(other operation) bool {
+		return other.Method == o.Method && overlap(o.pattern+"/{rest}/*", other.pattern)
+	}
+	if slices.ContainsFunc(r.operations, isDeeper) {
+		return o.pattern
+	}
+	return below(o.pattern)
 }
 
 // add appends a route to a list, unless the file has one for its requests. A route below an admin prefix repeats the

@@ -39,6 +39,49 @@ func (s *Service) upstream() string {
 	return cmp.Or(s.URL, "http://127.0.0.1:8000")
 }
 
+// location says where clients find the operations of a service.
+type location struct {
+	root       string // without a trailing slash
+	strip      string // the start of root that the service does not get
+	operations []operation
+	health     []string // the health checks below root
+	checks     []string // the health checks by the paths that the service gets
+}
+
+// locate returns the location that the service expects.
+func (s *Service) locate() (location, error) {
+	root, err := s.root()
+	if err != nil {
+		return location{}, err
+	}
+	if !isPlainText(s.upstream()) {
+		return location{}, errors.New("the URL of the service has braces or invisible characters; name the running service")
+	}
+	at := location{root: root, strip: s.Strip, operations: s.operations()}
+	inServers := strings.TrimPrefix(root, s.Strip)
+	repeated := false
+	if path := beginsWith(inServers, at.operations); path != "" {
+		repeated, err = s.repeatsPrefix(inServers, path)
+		if err != nil {
+			return location{}, err
+		}
+	}
+	switch {
+	case repeated:
+		at.root = s.Strip
+	case s.lacksPrefix(inServers, at.operations):
+		at.strip = root
+	}
+	at.health = s.healthChecks(at.sent(), at.operations)
+	for _, path := range at.health {
+		at.checks = append(at.checks, at.sent()+path)
+	}
+	return at, nil
+}
+
+// sent returns the part of the root that the service gets.
+func (l location) sent() string { return strings.TrimPrefix(l.root, l.strip) }
+
 // root returns the path below which clients find the operations, without a trailing slash. It begins with Strip.
 func (s *Service) root() (string, error) {
 	root := ""
@@ -121,21 +164,29 @@ func (o operation) isHealthCheck() bool {
 	return reads && o.exact && !o.Secured && !o.NeedsInput && !o.TakesFile && healthPath.MatchString(o.pattern)
 }
 
-// healthChecks returns the paths of the health checks. The service gets them below prefix.
-func (s *Service) healthChecks(prefix string, operations []operation) (paths []string) {
-	// FastAPI runs the first handler whose path matches, and lists the paths in that order.
-	handler := func(path string) int {
-		return slices.IndexFunc(operations, func(o operation) bool {
-			return o.Method == http.MethodGet && overlap(withSubfolders(o.pattern), path)
-		})
-	}
+// firstHandler returns the index of the operation that serves GET of a path, or -1. FastAPI runs the first handler whose
+// path matches, and lists the paths in that order.
+func firstHandler(operations []operation, path string) int {
+	return slices.IndexFunc(operations, func(o operation) bool {
+		return o.Method == http.MethodGet && overlap(withSubfolders(o.pattern), path)
+	})
+}
+
+// documentedChecks returns the paths of the operations that are health checks.
+func documentedChecks(operations []operation) (paths []string) {
 	for i, o := range operations {
-		if o.isHealthCheck() && handler(o.pattern) == i {
+		if o.isHealthCheck() && firstHandler(operations, o.pattern) == i {
 			paths = append(paths, o.pattern)
 		}
 	}
+	return paths
+}
+
+// healthChecks returns the paths of the health checks. The service gets them below prefix.
+func (s *Service) healthChecks(prefix string, operations []operation) []string {
+	paths := documentedChecks(operations)
 	const usual = "/health" // services often leave it out of their document
-	if len(paths) > 0 || s.Probe == nil || handler(usual) >= 0 {
+	if len(paths) > 0 || s.Probe == nil || firstHandler(operations, usual) >= 0 {
 		return paths
 	}
 	// A front end, or a handler for all paths, responds in the same way to a path that does not exist.
@@ -147,9 +198,8 @@ func (s *Service) healthChecks(prefix string, operations []operation) (paths []s
 
 // activeCheck returns the path at which the gateway checks the service's instances, or "", and what happened at the
 // paths that it has passed over. A check that fails now may need a credential, and would then take every instance out.
-func (s *Service) activeCheck(prefix string, paths []string) (chosen string, failed []string) {
+func (s *Service) activeCheck(paths []string) (chosen string, failed []string) {
 	for _, path := range paths {
-		path = prefix + path
 		if s.Probe == nil {
 			return path, nil
 		}

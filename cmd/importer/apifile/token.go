@@ -58,6 +58,11 @@ func checkKind(token *auth.Unverified) error {
 	issuer, _ := claims["iss"].(string)
 	ofProvider := strings.HasPrefix(issuer, "https://") || strings.HasPrefix(issuer, "http://")
 	sharedSecret := slices.Contains([]string{"HS256", "HS384", "HS512"}, token.Algorithm)
+	hasAudience := slices.ContainsFunc(audienceClaims, token.Has)
+	withFlags := useFlags
+	if !hasAudience {
+		withFlags = "add the claim aud to the tokens, " + useFlags
+	}
 	switch {
 	case !ofProvider && (claims["role"] == "anon" || claims["role"] == "service_role"):
 		return errSupabaseKey
@@ -72,22 +77,22 @@ func checkKind(token *auth.Unverified) error {
 	case otherPublicKey.MatchString(token.Algorithm):
 		return fmt.Errorf("the token is signed with %s, and init takes only RS256, ES256 and EdDSA. Switch to one of "+
 			"them at your provider, or %s and add algorithms: [%[1]s] to the issuer in %[3]s",
-			token.Algorithm, useFlags, Name)
+			token.Algorithm, withFlags, Name)
 	case !slices.Contains([]string{"RS256", "ES256", "EdDSA"}, token.Algorithm):
 		return errors.New("the token has no signature that the gateway can verify. Switch to RS256, ES256 or EdDSA " +
 			"at your provider")
-	case isIDToken(token):
+	case hasAudience && isIDToken(token):
 		return errors.New("this looks like an ID token, which is meant for the client and not for an API. Give the " +
 			"access token, or " + useFlags)
 	case !isIssuerURL(issuer):
 		return errors.New("the token's iss is not a plain URL, so the gateway cannot find its keys. If they are " +
-			"published, " + useFlags + ", and then correct issuer and add jwks_url in " + Name + ". " + ownLogin)
+			"published, " + withFlags + ", and then correct issuer and add jwks_url in " + Name + ". " + ownLogin)
 	}
 	return nil
 }
 
-// accessClaims are those of which the access tokens of every known provider have one.
-var accessClaims = []string{"scope", "scp", "azp", "client_id", "cid", "appid", "permissions", "role"}
+// accessClaims are those of which the access tokens of every known provider have one. Clerk's have fva.
+var accessClaims = []string{"scope", "scp", "azp", "client_id", "cid", "appid", "permissions", "role", "fva"}
 
 func isIDToken(token *auth.Unverified) bool {
 	claims := token.Claims

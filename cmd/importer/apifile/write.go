@@ -3,7 +3,6 @@ package apifile
 import (
 	"bytes"
 	_ "embed" // api.yaml.tmpl
-	"errors"
 	"fmt"
 	"net/http"
 	"regexp"
@@ -19,12 +18,10 @@ import (
 // Name is the name of the file.
 const Name = "api.yaml"
 
-// Variables are those that replace a default of the file.
-var Variables = []string{"SERVICE_URL", "ISSUER", "AUDIENCE"}
-
 // Options say where the files go.
 type Options struct {
-	Path    string                             // of api.yaml
+	Path    string                             // of the file with the service
+	Include string                             // the value of include in the main file
 	OwnLogs bool                               // the caller adds the section logs to the main file
 	Compile func(*conf.Document) conf.Problems // finds what is wrong with a valid document, and runs its tests
 }
@@ -34,55 +31,47 @@ type Files struct {
 	API   []byte
 	Main  []byte // the configuration for this machine, which includes the other
 	Notes []string
+
+	Variables []string // those that replace a default of API
 }
 
 // Write returns the files for a service whose callers have tokens of an issuer.
 func Write(issuer *Issuer, s *Service, o Options) (*Files, error) {
-	root, err := s.root()
+	at, err := s.locate()
 	if err != nil {
 		return nil, err
 	}
-	if !isPlainText(s.upstream()) {
-		return nil, errors.New("the URL of the service has braces or invisible characters; name the running service")
+	c := &content{Issuer: issuer, Service: "api", Variable: "SERVICE_URL"}
+	files, err := c.render(s, at)
+	if err != nil {
+		return nil, err
 	}
-	operations := s.operations()
-	inServers := strings.TrimPrefix(root, s.Strip)
-	repeated := false
-	if path := beginsWith(inServers, operations); path != "" {
-		repeated, err = s.repeatsPrefix(inServers, path)
-		if err != nil {
-			return nil, err
-		}
+	local := localSettings(s, o.OwnLogs)
+	warnings, err := check(slices.Concat(files.API, []byte(local)), func(string) (string, bool) { return "", false }, o)
+	if err != nil {
+		return nil, err
 	}
-	switch {
-	case repeated:
-		root = s.Strip
-	case s.lacksPrefix(inServers, operations):
-		stripped := *s
-		stripped.Strip = root
-		s = &stripped
-	}
-	if prefixOf(root) != "" {
+	files.Main = []byte("# The gateway on this machine. Production has its own sluice.yaml, which includes the same " +
+		"files.\ninclude: " + o.Include + "\n" + local)
+	files.Notes = slices.Concat(issuer.summary(), files.Notes, warnings)
+	files.Variables = append(files.Variables, "ISSUER", "AUDIENCE")
+	return files, nil
+}
+
+// render chooses the routes of a service, and returns its file.
+func (c *content) render(s *Service, at location) (*Files, error) {
+	if prefixOf(at.root) != "" {
 		return nil, fmt.Errorf("the service has the root path %q, and paths with the segment admin are closed to "+
-			"customers; give it another root path, or run init without SERVICE and add routes for your staff", root)
+			"customers; give it another root path", at.root)
 	}
-	prefix := strings.TrimPrefix(root, s.Strip) // of the paths that the service gets
-	health := s.healthChecks(prefix, operations)
-	r := newRoutes(root, operations, health)
-	c := newContent(issuer, s, r)
-	c.ActiveCheck, c.failedChecks = s.activeCheck(prefix, health)
+	r := newRoutes(at.root, at.operations, at.health)
+	c.fill(s, r, at.strip)
+	c.ActiveCheck, c.failedChecks = s.activeCheck(at.checks)
 	var api bytes.Buffer
 	if err := parseTemplate().Execute(&api, c); err != nil {
 		return nil, err
 	}
-	local := localSettings(s, o.OwnLogs)
-	warnings, err := check(slices.Concat(api.Bytes(), []byte(local)), o)
-	if err != nil {
-		return nil, err
-	}
-	main := "# The gateway on this machine. Production has its own sluice.yaml, which includes the same " +
-		Name + ".\ninclude: " + Name + "\n" + local
-	return &Files{API: api.Bytes(), Main: []byte(main), Notes: append(notes(c, s, r), warnings...)}, nil
+	return &Files{API: api.Bytes(), Notes: notes(c, s, r), Variables: []string{c.Variable}}, nil
 }
 
 // localSettings returns the settings of the main file beside its include.
@@ -99,9 +88,9 @@ func localSettings(s *Service, ownLogs bool) string {
 	return text
 }
 
-// check loads a configuration with the defaults of its variables, as sluice check would, and returns its warnings.
-func check(text []byte, o Options) (warnings []string, _ error) {
-	doc, problems := conf.LoadText(o.Path, text, func(string) (string, bool) { return "", false })
+// check loads a configuration as sluice check would, and returns the warnings about its text.
+func check(text []byte, env func(string) (string, bool), o Options) (warnings []string, _ error) {
+	doc, problems := conf.LoadText(o.Path, text, env)
 	if doc != nil {
 		doc.WAF.Mode = "off" // the file has no rules of its own, and the others take long to compile
 		problems = append(problems, o.Compile(doc)...)
@@ -110,7 +99,9 @@ func check(text []byte, o Options) (warnings []string, _ error) {
 		return nil, fmt.Errorf("nothing was written, because the configuration would have an error: %w", err)
 	}
 	for _, p := range problems {
-		warnings = append(warnings, "Warning: "+p.Error())
+		if p.Position.File == o.Path {
+			warnings = append(warnings, "Warning: "+p.Error())
+		}
 	}
 	return warnings, nil
 }
@@ -125,7 +116,9 @@ func parseTemplate() *template.Template {
 
 // content fills the template. Its routes and requests are YAML already.
 type content struct {
-	Issuer   *Issuer
+	Issuer   *Issuer // nil in the file of a further service
+	Service  string
+	Variable string // it replaces Upstream
 	Upstream string
 	Document string // the value of openapi.url
 	FastAPI  bool
@@ -146,8 +139,12 @@ type content struct {
 	AdminRequests []string
 }
 
-func newContent(issuer *Issuer, s *Service, r *routes) *content {
-	c := &content{Issuer: issuer, Upstream: s.upstream()}
+func (c *content) fill(s *Service, r *routes, strip string) {
+	c.Upstream = s.upstream()
+	target := []string{"service: " + c.Service}
+	if strip != "" {
+		target = append(target, "strip: "+yamlText(strip))
+	}
 	if conf.IsDocumentPath(s.DocumentPath) {
 		c.Document = s.DocumentPath
 		c.FastAPI = s.Document.FastAPI
@@ -159,7 +156,7 @@ func newContent(issuer *Issuer, s *Service, r *routes) *content {
 	c.Rule = c.rule.lines
 	lines := func(routes []route, rules func(route) []string) (all []string) {
 		for _, rt := range routes {
-			all = append(all, routeText(rt, r.root, s.Strip, rules(rt)))
+			all = append(all, routeText(rt, r.root, slices.Concat(target, rules(rt))))
 		}
 		return all
 	}
@@ -182,18 +179,17 @@ func newContent(issuer *Issuer, s *Service, r *routes) *content {
 		c.AdminRequests = append(c.AdminRequests, request(strings.TrimSuffix(path, "*")+"any"))
 	}
 	c.AdminRequests = append(c.AdminRequests, request(r.unknownPath("admin")))
-	return c
 }
 
 func closedRules(rt route) []string {
-	size := "max_body: 1MiB"
+	rules := []string{"max_body: 1MiB"}
 	if rt.upload {
-		size = "max_body: 100MiB"
+		rules = []string{"max_body: 100MiB", "queue: false"}
 	}
 	if rt.admin {
-		return []string{size, conf.StaffAllow, conf.StaffRequire}
+		return append(rules, conf.StaffAllow, conf.StaffRequire)
 	}
-	return []string{size, "allow: *customers"}
+	return append(rules, "allow: *customers")
 }
 
 func openRules(route) []string { return []string{"max_body: 1MiB", "auth: none"} }
@@ -201,28 +197,16 @@ func openRules(route) []string { return []string{"max_body: 1MiB", "auth: none"}
 func healthRules(route) []string { return []string{"max_body: 1B", "auth: none", "cost: 0"} }
 
 // routeText returns a route as an item of routes. An admin's route is too long for one line.
-func routeText(rt route, root, strip string, rules []string) string {
-	settings := routeSettings(rt, root, strip, rules)
-	if rt.admin {
-		return "- " + strings.Join(settings, "\n    ")
-	}
-	return "- {" + strings.Join(settings, ", ") + "}"
-}
-
-func routeSettings(rt route, root, strip string, rules []string) []string {
+func routeText(rt route, root string, rest []string) string {
 	settings := []string{"path: " + yamlText(root+rt.path)}
 	if rt.method != "" {
 		settings = append(settings, "methods: ["+rt.method+"]")
 	}
-	if rt.upload {
-		settings = append(settings, "service: unqueued")
-	} else {
-		settings = append(settings, "service: api")
+	settings = append(settings, rest...)
+	if rt.admin {
+		return "- " + strings.Join(settings, "\n    ")
 	}
-	if strip != "" {
-		settings = append(settings, "strip: "+yamlText(strip))
-	}
-	return append(settings, rules...)
+	return "- {" + strings.Join(settings, ", ") + "}"
 }
 
 // plainScalar matches the names, URLs, paths and requests that YAML reads as text without quotes, even within braces.

@@ -66,8 +66,8 @@ func summary(t *testing.T, s *Service) string {
 	}
 	var file struct {
 		Routes []struct {
-			Path, Service, Auth, Allow, Name string
-			Methods, Require                 []string
+			Path, Queue, Auth, Allow, Name string
+			Methods, Require               []string
 		}
 	}
 	if err := yaml.Unmarshal([]byte(strings.ReplaceAll(string(files.API), "# - {", "- {name: '#', ")), &file); err != nil {
@@ -79,7 +79,7 @@ func summary(t *testing.T, s *Service) string {
 		if r.Auth == "none" {
 			words = append(words, "open")
 		}
-		if r.Service == "unqueued" {
+		if r.Queue == "false" {
 			words = append(words, "upload")
 		}
 		if strings.Contains(r.Allow, "ADMIN_ORG") && slices.Equal(r.Require, []string{"platform:admin"}) {
