@@ -23,14 +23,17 @@ func (f *newFile) withPrefix(cmd *cobra.Command, text, from string, compile func
 	api := filepath.Join(filepath.Dir(f.path), apifile.Name)
 	path := filepath.Join(filepath.Dir(f.path), prefix.File())
 	isNew := !exists(path)
+	prints := f.path == "-"
 	switch {
 	case from == "":
 		return Usagef("--prefix needs a SERVICE, such as http://127.0.0.1:8001")
-	case f.path == "-" || isOneFile(f.path, path):
+	case isOneFile(f.path, path):
 		return Usagef("with --prefix, --config names the configuration that includes %s", apifile.Name)
+	case prints && f.out.format != "table":
+		return f.checkOverwrite()
 	case !exists(api):
 		return fmt.Errorf("there is no %s; write it for the first service with: sluice init URL --token -", api)
-	case !isNew && !f.force:
+	case !isNew && !f.force && !prints:
 		return fmt.Errorf("init would replace %s; allow that with --force, or give another --prefix", path)
 	}
 	service, err := examineService(cmd.Context(), from)
@@ -38,12 +41,19 @@ func (f *newFile) withPrefix(cmd *cobra.Command, text, from string, compile func
 		return err
 	}
 	ofInit, _ := serviceFiles(api)
-	existing := apifile.Existing{
-		Includes: [][]string{slices.Concat([]string{filepath.Base(f.path)}, ofInit), ofInit},
-		Env:      os.LookupEnv,
+	existing := apifile.Existing{Includes: [][]string{ofInit}, Env: os.LookupEnv}
+	options := apifile.Options{Path: path}
+	if !prints {
+		existing.Includes = [][]string{slices.Concat([]string{filepath.Base(f.path)}, ofInit), ofInit}
+		options.Compile = compile
 	}
-	files, err := apifile.WriteFurther(prefix, service, existing, apifile.Options{Path: path, Compile: compile})
+	files, err := apifile.WriteFurther(prefix, service, existing, options)
 	if err != nil {
+		return err
+	}
+	if prints {
+		fmt.Fprintln(printable{cmd.ErrOrStderr()}, strings.Join(files.Notes, "\n"))
+		_, err := cmd.OutOrStdout().Write(files.API)
 		return err
 	}
 	err = f.save(cmd, path, files.API)
@@ -58,7 +68,7 @@ func (f *newFile) withPrefix(cmd *cobra.Command, text, from string, compile func
 	}
 	next := "A running gateway serves it after: sluice reload" + f.configFlag()
 	if !includes(f.path, path) {
-		next = fmt.Sprintf("%s DOES NOT INCLUDE IT YET. Change its line with include to:\n  include: %s\n%s",
+		next = fmt.Sprintf("%s DOES NOT INCLUDE IT YET. Add it to the line with include, as in:\n  include: %s\n%s",
 			f.path, includeValue(api), next)
 	}
 	return f.reportFiles(cmd, files, []string{path}, next)

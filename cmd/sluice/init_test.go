@@ -64,11 +64,13 @@ func TestTheFileOfInitFitsTheProductionExampleWithItsCommentsAsSettings(t *testi
 	}
 
 	doc, _, _, _ := conf.LoadWithoutSecrets(config)
-	queued, unqueued := doc.Services["api"], doc.Services["unqueued"]
-	if queued.Capacity == nil || queued.OpenAPI.Validate != "enforce" || doc.Tiers["standard"].Burst == nil {
+	s := doc.Services["api"]
+	if s.Capacity == nil || s.OpenAPI.Validate != "enforce" || doc.Tiers["standard"].Burst == nil {
 		t.Errorf("a comment has not become its setting:\n%s", uncommented)
 	}
-	if unqueued.Capacity != nil || len(unqueued.Upstreams) != 2 || unqueued.OpenAPI.Validate != "enforce" {
-		t.Errorf("the service for uploads is %+v", unqueued)
+	for _, rt := range doc.Routes {
+		if rt.Service != "api" || rt.Queues() == strings.HasPrefix(rt.Path, "/files") {
+			t.Errorf("%s has the service %s, and queues: %t", rt.Path, rt.Service, rt.Queues())
+		}
 	}
 }

@@ -1,6 +1,7 @@
 """Applications whose clients call them below a prefix."""
 
-from fastapi import FastAPI, UploadFile
+from fastapi import FastAPI, Request, UploadFile
+from fastapi.responses import RedirectResponse
 
 
 def application(paths=("/items", "/health"), **settings):
@@ -30,3 +31,21 @@ with_upload = application()
 @with_upload.post("/files/")
 def upload(file: UploadFile):
     return file.filename
+
+
+billing = application(["/invoices/", "/health", "/admin/refund"])
+
+
+@billing.put("/blob/{key:path}")
+def store(key: str, file: UploadFile):
+    return key
+
+
+@billing.get("/number")
+def number(n: int):
+    return n
+
+
+@billing.get("/latest")
+def latest(request: Request):
+    return RedirectResponse(request.url_for("number"))

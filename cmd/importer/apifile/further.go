@@ -76,7 +76,8 @@ func (e Existing) load(path string) (*conf.Document, []byte, error) {
 	return nil, nil, fmt.Errorf("correct the existing files first: %w", problems.Err())
 }
 
-// WriteFurther returns the file for a further service. It has passed its check together with the existing files.
+// WriteFurther returns the file for a further service. Unless o.Compile is nil, it has passed its check together with
+// the existing files.
 func WriteFurther(p Prefix, s *Service, existing Existing, o Options) (*Files, error) {
 	doc, include, err := existing.load(o.Path)
 	if err != nil {
@@ -98,13 +99,22 @@ func WriteFurther(p Prefix, s *Service, existing Existing, o Options) (*Files, e
 	if err != nil {
 		return nil, err
 	}
+	where := []string{fmt.Sprintf("The service %s takes all requests below %s, and gets %[2]s/x as %s/x. In production, "+
+		"set %s.", p.service, at.root, at.sent(), c.Variable)}
+	if at.strip == p.path && s.Strip == "" {
+		where = append(where, fmt.Sprintf("If the service links or redirects to its other paths, give it the root path "+
+			"%s, as with uvicorn's --root-path.", at.strip))
+	}
+	files.Notes = append(where, files.Notes...)
+	if o.Compile == nil {
+		return files, nil
+	}
 	warnings, err := check(slices.Concat(files.API, include), existing.Env, o)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w\nTo correct the file yourself, let init print it with --config -, and save it as %s",
+			err, p.File())
 	}
-	where := fmt.Sprintf("The service %s takes all requests below %s, and gets %[2]s/x as %s/x. In production, set %s.",
-		p.service, at.root, at.sent(), c.Variable)
-	files.Notes = slices.Concat([]string{where}, files.Notes, warnings)
+	files.Notes = append(files.Notes, warnings...)
 	return files, nil
 }
 

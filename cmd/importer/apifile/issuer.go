@@ -53,8 +53,8 @@ func NamedIssuer(issuer, audience string) (*Issuer, error) {
 func (i *Issuer) summary() []string {
 	trust := fmt.Sprintf("The gateway trusts tokens of %s for %s. The claim %s names the tenant.",
 		i.URL, i.Audience, i.TenantClaim)
-	permissions := fmt.Sprintf("The claim %s has the permissions. If your provider puts them into another, set "+
-		"permissions_claim.", cmp.Or(i.PermissionsClaim, "permissions"))
+	permissions := fmt.Sprintf("The gateway reads permissions from the claim %s. If your provider has them in "+
+		"another, set permissions_claim.", cmp.Or(i.PermissionsClaim, "permissions"))
 	return slices.Concat([]string{trust}, i.notes, []string{permissions})
 }
 

@@ -54,7 +54,7 @@ func described(t *testing.T, members string, operations ...string) *Service {
 
 func write(s *Service) (*Files, error) {
 	issuer := must.Get(NamedIssuer("https://acme.eu.auth0.com/", "api"))
-	return Write(issuer, s, Options{Path: Name, Compile: func(*conf.Document) conf.Problems { return nil }})
+	return Write(issuer, s, Options{Path: Name, Include: Name, Compile: func(*conf.Document) conf.Problems { return nil }})
 }
 
 // summary returns the routes of the file for a service, such as "POST /files upload". A comment begins with #.
@@ -138,6 +138,9 @@ func TestTheRoutesOfADocument(t *testing.T) {
 			"POST /e" + strings.Replace(form(`{"$ref": "#/components/schemas/Form"}`), "multipart/form-data",
 				"application/x-www-form-urlencoded", 1),
 		}, "/admin/* admin, POST /a upload, PUT /b/{name} upload, POST /d/ upload, POST /d upload, POST /e upload"},
+		{"uploads whose key may have slashes", []string{
+			"PUT /blob/{key}" + withFile, "GET /blob/{key}/meta", "POST /users/{id}" + withFile, "POST /users/{id}/ban",
+		}, "/admin/* admin, PUT /blob/{key}/* upload, POST /users/{id} upload"},
 
 		{"public operations", []string{
 			"POST /users/signup", "POST /users/{id}" + secured, "GET /users/me" + secured, "GET /users/{id}", "GET /a/{b}.json",

@@ -149,7 +149,7 @@ func TestAfterInitWithAnIssuerOnlyTenantsReachTheService(t *testing.T) {
 				client.Get("/items", token).Want(http.StatusNotFound)
 			}
 			if c.app == "with_upload" {
-				awaitMetricLine(t, g, `sluice_openapi_operations{service="unqueued"} 3`)
+				awaitMetricLine(t, g, `sluice_openapi_operations{service="api"} 3`)
 				client.Get(c.root + "/health").Want(http.StatusOK)
 				form := testkit.Body("multipart/form-data; boundary=b", []byte("--b\r\nContent-Disposition: form-data; "+
 					"name=\"file\"; filename=\"a.txt\"\r\n\r\n"+strings.Repeat("a", 3<<20)+"\r\n--b--\r\n"))
