@@ -92,7 +92,7 @@ func TestAFailedInitWithAPrefixChangesNoFile(t *testing.T) {
 		{call: "billing.yml --prefix /a/*", want: "takes a path"},
 		{call: "billing.yml --prefix /a/Admin", want: "closed to customers"},
 		{call, routes, routes + "  - {path: /billing/a, service: api, allow: *customers}\n", "the route /billing/a"},
-		{call, "services:\n", "services:\n  billing: {upstreams: 'http://a'}\n", "a service billing already"},
+		{call, "services:\n", "services:\n  billing: {upstreams: ['http://a']}\n", "a service billing already"},
 		{call, "SERVICE_URL", "BILLING_URL", "uses the variable BILLING_URL"},
 		{call, ":8000", ":8001", "is the service api already"},
 		{call, routes, "routes: [\n", "correct the existing files"},

@@ -116,6 +116,16 @@ func (r *routes) isAdmin(pattern string) bool {
 	return slices.ContainsFunc(r.admin, func(prefix route) bool { return covers(prefix.path, pattern) })
 }
 
+// matching returns the number of routes that match GET of a path.
+func (r *routes) matching(path string) (n int) {
+	for _, rt := range slices.Concat(r.admin, r.uploads, r.guards, r.offered) {
+		if (rt.method == "" || rt.method == http.MethodGet) && overlap(rt.path, path) {
+			n++
+		}
+	}
+	return n
+}
+
 // pathParameter matches a last parameter whose name says that it may have slashes. A document cannot say that.
 var pathParameter = regexp.MustCompile(`(?i)/\{\w*path\w*\}$`)
 

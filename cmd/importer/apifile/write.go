@@ -135,9 +135,12 @@ type content struct {
 	OffersParameters bool
 	Withheld         string // an operation for which no route is offered
 
-	Request       string
-	AdminRequests []string
+	Request    string
+	AdminTests []adminTest
 }
+
+// adminTest is a request that a customer must not get through.
+type adminTest struct{ Request, Expect string }
 
 func (c *content) fill(s *Service, r *routes, strip string) {
 	c.Upstream = s.upstream()
@@ -175,10 +178,15 @@ func (c *content) fill(s *Service, r *routes, strip string) {
 	request := func(path string) string { return yamlText("GET " + r.root + path) }
 	c.Request = request(r.unknownPath("path"))
 	for _, prefix := range r.admin {
-		path := parameterName.ReplaceAllString(prefix.path, "1")
-		c.AdminRequests = append(c.AdminRequests, request(strings.TrimSuffix(path, "*")+"any"))
+		path := strings.TrimSuffix(parameterName.ReplaceAllString(prefix.path, "1"), "*") + "any"
+		expect := "403"
+		if r.matching(path) == 1 {
+			// The rule for customers rejects the request, too, so only the name shows a misspelt route.
+			expect = "{status: 403, route: " + yamlText(r.root+prefix.path) + "}"
+		}
+		c.AdminTests = append(c.AdminTests, adminTest{request(path), expect})
 	}
-	c.AdminRequests = append(c.AdminRequests, request(r.unknownPath("admin")))
+	c.AdminTests = append(c.AdminTests, adminTest{request(r.unknownPath("admin")), "403"})
 }
 
 func closedRules(rt route) []string {

@@ -222,3 +222,13 @@ func TestInitsAdviceAboutItsFileCanBeFollowed(t *testing.T) {
 	client.Get("/prices").Want(http.StatusOK)
 	client.Get("/orgs/1/admin/a", testkit.Bearer(token)).Want(http.StatusForbidden)
 }
+
+func TestAMisspeltAdminRouteFailsTheTestsOfInit(t *testing.T) {
+	t.Parallel()
+	f := newInitFolder(t)
+	f.must(f.token(), "init", f.service, "--token", "-")
+	f.edit("api.yaml", "path: /admin/", "path: /admn/")
+	if said, err := f.run("", "check"); err == nil || !strings.Contains(said, "GET /admin/any") {
+		t.Errorf("check ends with %v: %s", err, said)
+	}
+}

@@ -47,9 +47,10 @@ func TestAFurtherServiceIsReachedBelowItsPrefix(t *testing.T) {
 			client.Get(path).Want(http.StatusUnauthorized)
 			client.Get(path, customer).Want(http.StatusOK)
 		}
-		for _, path := range []string{"/billing/admin/refund", "/billing/billing/admin/refund", "/billing/ADMIN/refund"} {
+		for _, path := range []string{"/billing/admin/refund", "/billing/ADMIN/refund"} {
 			client.Get(path, customer).Want(http.StatusForbidden)
 		}
+		client.Get("/billing/billing/admin/refund", customer).Want(http.StatusBadRequest)
 		client.Get("/billing/admin/refund", token("ours")).Want(http.StatusOK)
 		invalid := client.Get("/billing/number?n=x", customer).Want(http.StatusUnprocessableEntity)
 		expect.Parts(t, string(invalid.Body), "request_id") // the gateway has rejected it
