@@ -76,8 +76,8 @@ func (f *newFile) withPrefix(cmd *cobra.Command, text, from string, compile func
 
 var hasServices = regexp.MustCompile(`(?m)^services:`)
 
-// serviceFiles returns the names of api and of the files of further services beside it. others reports whether some file
-// only has such a name, as an OpenAPI document in api-docs.yaml does.
+// serviceFiles returns the names of api and of the files of further services beside it. others reports whether some
+// file only has such a name, as an OpenAPI document in api-docs.yaml does.
 func serviceFiles(api string) (names []string, others bool) {
 	names = []string{apifile.Name}
 	entries, _ := os.ReadDir(filepath.Dir(api)) // loading the configuration reports that

@@ -54,8 +54,9 @@ func (i *Issuer) findTenant(token *auth.Unverified) {
 	}
 	// The issuer of External ID has the directory in its host, too, and admits no others.
 	if ofDirectory && entraIssuer.MatchString(i.URL) && !strings.Contains(i.URL, ".ciamlogin.com/") {
+		ofAll := strings.Replace(i.URL, "/"+directory, "/{tenantid}", 1)
 		i.note("Tokens of other directories get 401. To make every organization's directory a tenant, set "+
-			"tenant_claim to tid, and the variable ISSUER to %s", strings.Replace(i.URL, "/"+directory, "/{tenantid}", 1))
+			"tenant_claim to tid, and the variable ISSUER to %s", ofAll)
 	}
 }
 

@@ -99,8 +99,8 @@ func WriteFurther(p Prefix, s *Service, existing Existing, o Options) (*Files, e
 	if err != nil {
 		return nil, err
 	}
-	where := []string{fmt.Sprintf("The service %s takes all requests below %s, and gets %[2]s/x as %s/x. In production, "+
-		"set %s.", p.service, at.root, at.sent(), c.Variable)}
+	where := []string{fmt.Sprintf("The service %s takes all requests below %s, and gets %[2]s/x as %s/x. "+
+		"In production, set %s.", p.service, at.root, at.sent(), c.Variable)}
 	if at.strip == p.path && s.Strip == "" {
 		where = append(where, fmt.Sprintf("If the service links or redirects to its other paths, give it the root path "+
 			"%s, as with uvicorn's --root-path.", at.strip))
@@ -121,12 +121,13 @@ func WriteFurther(p Prefix, s *Service, existing Existing, o Options) (*Files, e
 // checkFree returns an error if the configuration cannot take a service with this prefix and URL.
 func (p Prefix) checkFree(doc *conf.Document, upstream string) error {
 	if len(doc.Auth.Issuers) == 0 {
-		return fmt.Errorf("%s has no issuer, and the routes of a further service need tokens; add one to auth.issuers", Name)
+		return fmt.Errorf("%s has no issuer, and the routes of a further service need tokens; "+
+			"add one to auth.issuers", Name)
 	}
 	for _, rt := range doc.Routes {
 		if covers(below(p.path), rt.Path) {
-			return fmt.Errorf("the route %s would keep requests from the new service; remove it, or give another --prefix",
-				rt.Path)
+			return fmt.Errorf("the route %s would keep requests from the new service; remove it, or give "+
+				"another --prefix", rt.Path)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(doc.Services)) {
@@ -169,8 +170,8 @@ func (p Prefix) move(at location, linked string) (location, error) {
 	return at, nil
 }
 
-// narrow moves the start of the operations' paths into the root. It reports whether they all have that start, apart from
-// health checks and /, which clients then cannot reach.
+// narrow moves the start of the operations' paths into the root. It reports whether they all have that start, apart
+// from health checks and /, which clients then cannot reach.
 func (l location) narrow(start string) (location, bool) {
 	narrow := location{root: l.root + start, strip: l.strip, checks: l.checks}
 	for _, o := range l.operations {

@@ -132,7 +132,8 @@ var providersAudience = regexp.MustCompile(`^(.*/userinfo|.*\.auth0\.com/api/v2/
 	`00000003-0000-0000-c000-000000000000|https://graph\.microsoft\.com/?)$`)
 
 // keycloaksClient matches Keycloak's own clients, which it adds to aud for each user who has one of their roles.
-var keycloaksClient = regexp.MustCompile(`^(realm-management|broker|(account|security-admin)-console|admin-cli|.+-realm)$`)
+var keycloaksClient = regexp.MustCompile(
+	`^(realm-management|broker|(account|security-admin)-console|admin-cli|.+-realm)$`)
 
 func (i *Issuer) isProvidersOwn(audience string) bool {
 	ofKeycloak := keycloakIssuer.MatchString(i.URL) && keycloaksClient.MatchString(audience)

@@ -55,7 +55,8 @@ func (s *Service) locate() (location, error) {
 		return location{}, err
 	}
 	if !isPlainText(s.upstream()) {
-		return location{}, errors.New("the URL of the service has braces or invisible characters; name the running service")
+		return location{}, errors.New("the URL of the service has braces or invisible characters; " +
+			"name the running service")
 	}
 	at := location{root: root, strip: s.Strip, operations: s.operations()}
 	inServers := strings.TrimPrefix(root, s.Strip)
@@ -164,8 +165,8 @@ func (o operation) isHealthCheck() bool {
 	return reads && o.exact && !o.Secured && !o.NeedsInput && !o.TakesFile && healthPath.MatchString(o.pattern)
 }
 
-// firstHandler returns the index of the operation that serves GET of a path, or -1. FastAPI runs the first handler whose
-// path matches, and lists the paths in that order.
+// firstHandler returns the index of the operation that serves GET of a path, or -1. FastAPI runs the first handler
+// whose path matches, and lists the paths in that order.
 func firstHandler(operations []operation, path string) int {
 	return slices.IndexFunc(operations, func(o operation) bool {
 		return o.Method == http.MethodGet && overlap(withSubfolders(o.pattern), path)
