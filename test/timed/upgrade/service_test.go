@@ -62,6 +62,9 @@ func TestUnitFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if !bytes.Contains(text, []byte("\nLogRateLimitIntervalSec=0\n")) {
+		t.Error("journald would drop the access lines of a busy gateway")
+	}
 	unit := filepath.Join(t.TempDir(), "sluice.service")
 	text = bytes.ReplaceAll(text, []byte("/usr/local/bin/sluice"), []byte(testkit.Sluice(t)))
 	if err := os.WriteFile(unit, text, 0o600); err != nil {
