@@ -21,7 +21,7 @@ func (req *request) endBy(cause outcome.Cause) {
 	}
 	o := outcome.Outcome{By: req.blame(cause), Delivered: req.delivered()}
 	switch {
-	case o.By == outcome.Stop:
+	case o.By == outcome.Stop, o.By == outcome.Unsent && req.handler.cut.Load():
 		req.record.Outcome = telemetry.OutcomeStopped
 	case o.By == outcome.Client && cause.IsServices():
 		req.record.Outcome = telemetry.OutcomeCancelled
@@ -125,4 +125,24 @@ func (req *request) settle() {
 	if name := req.protocol.Operation(); name != "" && req.service() != nil {
 		req.operation = req.gateway.deps.Metrics.Operation(req.service().Name(), name)
 	}
+}
+
+// restoreStreamStatus records a stream that its client has closed with the status that was sent, because that is how
+// streams end. A client still counts as gone if it has stalled its upload, or has asked for a result, as from a language
+// model, and got none of it. It must follow settle, which needs to know that the client has left.
+func (req *request) restoreStreamStatus() {
+	rec := &req.record
+	if !req.exchange.IsStream || rec.Origin != reject.ClientGone.Word {
+		return
+	}
+	if rec.Outcome == telemetry.OutcomeStopped {
+		rec.EndedBy = telemetry.EndedByGateway
+	}
+	waitedInVain := rec.BytesOut == 0 && rec.Method != http.MethodGet
+	if waitedInVain || req.body.TimedOut() {
+		return
+	}
+	rec.Status = req.exchange.In.Status
+	rec.Origin = response.FromUpstream
+	rec.Error = ""
 }

@@ -80,6 +80,7 @@ func (g *Gateway) finish(req *request) {
 	rec.Overhead = max(0, rec.Duration-rec.Wait-req.waitedForOthers())
 	rec.BytesIn, rec.BytesOut = req.body.Received()+req.exchange.Tunneled, req.response.BodyBytes
 	req.settle()
+	req.restoreStreamStatus()
 	// The server has taken back the response header of a tunnel.
 	if req.response.Relayed && req.tunnel == nil && req.protocol.InOpenAPI() {
 		req.service().openAPI.Observe(req.head.HTTP, rec.Path, req.operation != nil, rec.Status, req.response.Header())

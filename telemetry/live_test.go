@@ -199,6 +199,7 @@ func TestClientsThatGaveUpHaveTheirOwnSeries(t *testing.T) {
 		{Route: route, Status: 499, Tenant: m.Tenant("acme")},
 		{Route: route, Status: 499},
 		{Route: route, Status: 499, BytesOut: 10}, // it has ended a stream
+		{Route: route, Status: 499, Outcome: OutcomeStopped},
 		{Route: route, Status: 404},
 		{HealthCheck: true, Status: 499},
 	} {
@@ -209,8 +210,8 @@ func TestClientsThatGaveUpHaveTheirOwnSeries(t *testing.T) {
 	var gaveUp series.Point
 	m.Live().GaveUp().Window(&gaveUp, series.Key{Kind: series.GaveUp}, time.Unix(now+1, 0), time.Minute)
 	total := window(m, series.Key{Kind: series.Total}, now+1)
-	if gaveUp.Requests() != 2 || total.Classes[series.Class4xx] != 4 {
-		t.Errorf("%d gave up, of %d with 4xx; want 2 of 4", gaveUp.Requests(), total.Classes[series.Class4xx])
+	if gaveUp.Requests() != 2 || total.Classes[series.Class4xx] != 5 {
+		t.Errorf("%d gave up, of %d with 4xx; want 2 of 5", gaveUp.Requests(), total.Classes[series.Class4xx])
 	}
 	if names := m.Live().Store().Keys(series.GaveUp); len(names) > 0 {
 		t.Error("the series is in the main store, too")

@@ -301,10 +301,10 @@ func (o *Observation) failedWith2xx() bool {
 }
 
 // gaveUp reports whether the client left before the first byte of the response's body. A client that ends a stream or
-// a download has had its answer.
+// a download has had its answer, and one that a stop has cut off did not leave.
 func (o *Observation) gaveUp() bool {
 	const clientGone = 499
-	return o.Status == clientGone && o.BytesOut == 0 && !o.HealthCheck
+	return o.Status == clientGone && o.BytesOut == 0 && !o.HealthCheck && o.Outcome != OutcomeStopped
 }
 
 // Observe counts one finished request in all its families. It uses one stripe for all of them, takes no lock

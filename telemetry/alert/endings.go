@@ -22,7 +22,9 @@ const statusClientGone = 499
 
 var endings = []ending{
 	{"gave_up", "Clients gave up waiting", "ended because the client gave up (499)", "499",
-		func(r *loggedRequest) bool { return r.Status == statusClientGone }},
+		func(r *loggedRequest) bool {
+			return r.Status == statusClientGone && r.Outcome != telemetry.OutcomeStopped
+		}},
 	{"own_queue", "Clients waited for their slots", "got 503 because the tenant's own slots were taken (own_queue)", "503",
 		func(r *loggedRequest) bool { return r.Outcome == telemetry.OutcomeOwnQueue }},
 }
