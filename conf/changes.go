@@ -28,6 +28,23 @@ const (
 // Changes returns the settings that differ between two documents.
 func Changes(was, now *Document) []Change { return compare("", settingOf(was), settingOf(now)) }
 
+// Outline returns the settings that the file of d has, as YAML that [OutlineChanges] can compare with that of another
+// process. It has no secrets, and no defaults, which may differ between versions.
+func Outline(d *Document) string {
+	written := withoutDefaults(encoder{doc: d, redact: true, public: true, concealer: d.Concealer()}.tree())
+	return string(must.Get(marshal(written)))
+}
+
+// OutlineChanges returns the settings that differ between two results of [Outline]. It returns none if one is damaged.
+func OutlineChanges(was, now string) []Change {
+	var before, after yaml.Node
+	err := cmp.Or(yaml.Unmarshal([]byte(was), &before), yaml.Unmarshal([]byte(now), &after))
+	if err != nil || len(before.Content) == 0 || len(after.Content) == 0 {
+		return nil
+	}
+	return compare("", setting{before.Content[0], before.Content[0]}, setting{after.Content[0], after.Content[0]})
+}
+
 // setting is a part of a document in two forms, of which only the first may be shown. The zero value is absent.
 type setting struct{ public, plain *yaml.Node }
 

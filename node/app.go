@@ -201,7 +201,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	}
 	a.startFiles = reload.ReadFiles(doc.Sources())
 	a.reloader = reload.New(reload.Options{
-		Files: a.startFiles, Reread: a.rereadFiles,
+		Files: a.startFiles, Reread: a.rereadFiles, DataDir: doc.Node.DataDir,
 		File: doc.File(), InForce: doc, Log: log, Apply: a.apply, NeedsUpgrade: a.needsUpgrade,
 		Warnings: a.warnings, Compiled: a.nodeWarnings, Policies: a.gateway.RoutedPolicies, Additions: a.checkAdditions,
 		Audit: func(ctx context.Context, e store.Entry) { a.policies.RecordFile(ctx, e) },
@@ -278,7 +278,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		background("shadow limits", shadows.Run, 5*time.Second),
 		background("postponed costs", a.gateway.SettlePostponed, 5*time.Second),
 		background("abandoned calls", a.gateway.KeepAbandoned, time.Second),
-		{"proxy", a.startProxy, a.drain, 0},                 // it has its own limit, node.drain_timeout
+		{"proxy", a.startProxy, a.drain, 0},                 // it has its own limits
 		background("ACME", a.certs.ACME.Run, 2*time.Second), // the proxy responds to challenges
 		background("keys of issuers", a.finishKeys, time.Second),
 		background("start without policies", a.finishPolicies, time.Second),
@@ -299,6 +299,9 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		background("ledgers", a.keepLedgers, time.Second),
 		background("tenants", a.tenancy.Run, time.Second),
 		background("record of the upgrade", a.recordUpgrade, time.Second),
+		background("record of the start", func(ctx context.Context) error {
+			return a.reloader.RecordStart(ctx, a.policies, a.started)
+		}, time.Second),
 		background("huge pages", a.useHugePages, time.Second),
 		background("readiness", a.logReady, time.Second),
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"sluice/internal/wait"
 	"sluice/node/admin/api"
 	"sluice/telemetry"
 	"sluice/tenant/store"
@@ -102,6 +103,48 @@ func (p *Policies) RecordFile(ctx context.Context, e store.Entry) {
 	if err := p.Store.Record(ctx, e); isUnexpected(err) {
 		p.o.Log.Error("a reload or an upgrade is only in this log, not in the audit", telemetry.KeyError, err)
 	}
+}
+
+// RecordStart is RecordFile for a change that a start has applied. It waits for the database until ctx ends.
+func (p *Policies) RecordStart(ctx context.Context, e store.Entry) error {
+	p.logSecurityEvent(&e)
+	return p.untilDone(ctx, func() error { return p.Store.Record(ctx, e) })
+}
+
+// LastHash returns the hash of the configuration that any node has last applied before a time, or "". It waits for the
+// database until ctx ends.
+func (p *Policies) LastHash(ctx context.Context, before time.Time) (string, error) {
+	const newest = 100 // some are about rejected files
+	var entries []store.Entry
+	err := p.untilDone(ctx, func() (err error) {
+		entries, err = p.Store.Audit(ctx, 0, newest, store.Filter{Kind: "configuration", Until: before})
+		return err
+	})
+	for _, e := range entries {
+		var after struct{ Hash string }
+		if json.Unmarshal(e.After, &after) == nil && after.Hash != "" {
+			return after.Hash, nil
+		}
+	}
+	return "", err
+}
+
+// OutlivesNodes reports whether the audit log is kept apart from the node's disk.
+func (p *Policies) OutlivesNodes() bool {
+	return p.Store.Configured() && p.Store.Dialect() == "postgres"
+}
+
+// auditRetry is how often the entry of a start is tried.
+const auditRetry = 5 * time.Second
+
+// untilDone repeats a call of the database until it succeeds or ctx ends. Without a database it does nothing.
+func (p *Policies) untilDone(ctx context.Context, call func() error) error {
+	for range wait.Poll(ctx, auditRetry) {
+		if !p.Store.Configured() || call() == nil { // the store reports its failures
+			return nil
+		}
+	}
+	return ctx.Err()
 }
 
 // isUnexpected reports whether an entry was lost for another reason than a database that is down or missing, which

@@ -23,19 +23,24 @@ func describe(was, now *conf.Document, edited []conf.NamedFile) (*configapi.Appl
 	all := append(conf.Changes(was, now), changesOf(edited, now)...)
 	listed := append([]conf.Change{}, all[:min(len(all), maxChanges)]...)
 	applied := &configapi.Applied{Time: time.Now().UTC(), Changes: listed, More: len(all) - len(listed)}
+	return applied, changeEntry(was.Hash(), now, all, changedSections(was, now, edited))
+}
+
+// changeEntry returns the audit entry for the change from the configuration with a hash to now.
+func changeEntry(hash string, now *conf.Document, changes []conf.Change, sections []string) *store.Entry {
 	before, after := map[string]string{}, map[string]string{}
-	for _, c := range listed {
+	for _, c := range changes[:min(len(changes), maxChanges)] {
 		before[c.Path] = c.Old
 		after[c.Path] = c.New
 	}
-	members := map[string]any{"hash": now.Hash(), "changed": changedSections(was, now, edited), "settings": after}
-	if applied.More > 0 {
-		members["more_settings"] = applied.More
+	members := map[string]any{"hash": now.Hash(), "changed": sections, "settings": after}
+	if len(changes) > maxChanges {
+		members["more_settings"] = len(changes) - maxChanges
 	}
 	e := fileEntry(now)
-	e.Before = must.JSON(map[string]any{"hash": was.Hash(), "settings": before})
+	e.Before = must.JSON(map[string]any{"hash": hash, "settings": before})
 	e.After = must.JSON(members)
-	return applied, e
+	return e
 }
 
 // merged returns one report for two changes. earlier may be nil.

@@ -31,6 +31,9 @@ type Reloader struct {
 
 	paused sync.Mutex // locked while a successor starts, which reads the file itself
 
+	recorded    recorded   // what the previous process has left; only RecordStart uses it
+	remembering sync.Mutex // locked while the file with that is written
+
 	mu        sync.Mutex         // one reload at a time; guards the fields below
 	watch     *filewatch.Watcher // nil: the file is only polled
 	inForce   *conf.Document
@@ -51,6 +54,7 @@ type Reloader struct {
 // Options connect a [Reloader] with the process.
 type Options struct {
 	File    string
+	DataDir string         // "": the configuration is not remembered
 	InForce *conf.Document // at the start
 	Log     *slog.Logger
 	Apply   func(*conf.Document) conf.Problems // after an error, nothing was applied
@@ -77,9 +81,11 @@ type Options struct {
 
 // New returns a reloader. It reads the file for the first time when it runs.
 func New(o Options) *Reloader {
-	return &Reloader{
+	r := &Reloader{
 		o: o, inForce: o.InForce, sources: o.InForce.Sources(), filesInForce: o.Files, lookupEnv: os.LookupEnv,
 	}
+	r.recorded = readRecorded(r.recordedFile())
+	return r
 }
 
 // Pause stops reloads until resume is called. resume(true) stops them for good, because another process
@@ -190,6 +196,9 @@ func (r *Reloader) Reload(ctx context.Context) (configapi.Reloaded, bool) {
 
 func (r *Reloader) reloadAndRecord(ctx context.Context, requested bool) (configapi.Reloaded, bool) {
 	result, entry := r.reload(requested)
+	if result.Changed {
+		r.remember()
+	}
 	if entry != nil && r.o.Audit != nil {
 		r.o.Audit(ctx, *entry)
 	}

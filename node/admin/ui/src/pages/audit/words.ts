@@ -29,6 +29,7 @@ export function kindOptions(kinds: readonly string[]): [string, string][] {
 /** Operations that their method and kind do not describe, without /api/v1/. */
 const deeds: Record<string, string> = {
   "reload": "Reload the configuration",
+  "start": "Start with the configuration",
   "upgrade": "Upgrade node",
   "POST config:reload": "Reload the configuration",
   "POST alerts:test": "Send a test notification",
