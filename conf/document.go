@@ -135,8 +135,8 @@ type Node struct {
 	// Reason for the default: without a load balancer in front, a node can stop at once.
 	DrainDelay Duration `yaml:"drain_delay" default:"0s"`
 
-	// How long requests in flight, WebSockets and event streams may continue after a shutdown or an upgrade. Longer
-	// ones are cut off.
+	// How long requests in flight, WebSockets and event streams may continue after a stop or an upgrade. Longer ones
+	// are cut off. Unless you write this setting, an upgrade gives requests and downloads up to an hour.
 	// Reason for the default: service managers wait at least this long.
 	DrainTimeout Duration `yaml:"drain_timeout" default:"30s"`
 

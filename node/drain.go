@@ -4,8 +4,10 @@ import (
 	"context"
 	"time"
 
+	"sluice/conf"
 	"sluice/internal/task"
 	"sluice/internal/wait"
+	"sluice/node/upgrade"
 	"sluice/proxy"
 )
 
@@ -22,17 +24,22 @@ const (
 )
 
 // drain stops accepting requests and lets those in progress finish, also those of the predecessor. It has its own
-// limit, node.drain_timeout.
+// limits: node.drain_timeout for streams, and [app.awaitDeadline] for the rest.
 func (a *app) drain(context.Context) error {
-	limit := a.reloader.InForce().Node.DrainTimeout.Std()
-	end := time.AfterFunc(limit, a.gateway.Streams().EndAll)
+	doc := a.reloader.InForce()
+	limit := doc.Node.DrainTimeout.Std()
+	end := time.AfterFunc(limit, func() {
+		a.listeners.EndKeepAlives() // the configuration and the bans of this process grow stale
+		a.gateway.Streams().EndAll()
+	})
 	defer end.Stop()
-	// The last call that leaves a queue has the other half to finish. A client can repeat a rejected request safely,
-	// but not one that was cut off.
-	closeQueues := time.AfterFunc(limit/2, a.gateway.CloseTenantQueues)
-	defer closeQueues.Stop()
-	ctx, cancel := context.WithTimeout(a.draining, limit+drainMargin)
+	ctx, cancel := context.WithCancel(a.draining)
 	defer cancel()
+	deadline := task.Start(func(ctx context.Context) error {
+		defer cancel()
+		return a.awaitDeadline(ctx, doc)
+	})
+	defer deadline.Stop(context.Background()) // it fails only by being stopped
 	idle := min(a.idleGrace, limit/2)
 	departure := task.Start(func(ctx context.Context) error { return a.departAfter(ctx, idle) })
 	defer departure.Stop(context.Background()) // the stops of the limiter and of the gossip do what is left of it
@@ -53,6 +60,22 @@ func (a *app) drain(context.Context) error {
 	}
 	a.chain.AwaitPredecessor(a.draining)
 	return err
+}
+
+// awaitDeadline returns when a drain that begins now must cut off its requests. Before that, it closes the queues.
+func (a *app) awaitDeadline(ctx context.Context, doc *conf.Document) error {
+	began := time.Now()
+	limit := doc.Node.DrainTimeout.Std()
+	if s := a.upgrader.Successor(); s != nil && upgrade.DrainLimit(doc) > limit {
+		s.AwaitHurry(ctx, upgrade.DrainLimit(doc))
+	}
+	// The last call that leaves a queue has the other half to finish. A client can repeat a rejected request safely,
+	// but not one that was cut off.
+	if err := wait.Sleep(ctx, time.Until(began.Add(limit/2))); err != nil {
+		return err
+	}
+	a.gateway.CloseTenantQueues()
+	return wait.Sleep(ctx, time.Until(began.Add(limit+drainMargin)))
 }
 
 // departAfter hands over the counts when idle connections may send no more requests, and then announces that the node

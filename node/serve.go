@@ -166,6 +166,7 @@ func (a *app) markStopping() { a.health.Set("draining", errors.New("this node is
 func (a *app) stop(signals <-chan os.Signal) error {
 	if s := a.upgrader.Stop(); s != nil { // an upgrade succeeded at the same moment
 		s.ForwardTERM()
+		s.Hurry()
 		return a.drainReplaced(signals, s)
 	}
 	upgrade.NotifyStopping(a.log)
@@ -186,6 +187,10 @@ func (a *app) drainReplaced(signals <-chan os.Signal, s *upgrade.Successor) erro
 		telemetry.KeyGeneration, a.chain.Generation+1, telemetry.KeyVersion, s.Version,
 		"decisions_paused", s.PausedFor.String())
 	a.idleGrace = upgradeIdleGrace
+	a.policies.Store.Retire()
+	if a.meter != nil {
+		a.meter.Retire()
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	reports := task.Start(func(context.Context) error { s.ReportStreams(ctx); return nil })
 	crash := task.Start(func(context.Context) error { return a.endIfCrashed(ctx, s) })
@@ -246,13 +251,17 @@ func (a *app) shutDown(signals <-chan os.Signal, interruptsLeft int, delay time.
 
 // handleLateSignal handles signals to a process that is already ending.
 func (a *app) handleLateSignal(s os.Signal) {
-	switch s {
-	case syscall.SIGHUP:
+	if s == syscall.SIGHUP {
 		a.upgrader.Request()
-	case syscall.SIGTERM:
-		if s := a.upgrader.Successor(); s != nil {
-			s.ForwardTERM()
-		}
+		return
+	}
+	successor := a.upgrader.Successor()
+	if successor == nil {
+		return
+	}
+	successor.Hurry()
+	if s == syscall.SIGTERM {
+		successor.ForwardTERM()
 	}
 }
 

@@ -14,7 +14,8 @@ import (
 //
 //	at once   the socket is closed; every response has Connection: close, or GOAWAY in HTTP/2
 //	idle      idle connections may have sent their next request already, so they stay open for this time
-//	limit     WebSockets are closed with 1001; event streams end as after their last event, those of a POST are aborted
+//	limit     WebSockets are closed with 1001; event streams end as after their last event, those of a POST are aborted;
+//	          a connection whose response began before the drain gets no further request
 //	the end   the remaining requests are cut off, and settled
 //
 // The listeners do the first two steps. Package node ends the streams at the limit.
@@ -108,4 +109,17 @@ func (l *Listeners) Drain(ctx context.Context, idle time.Duration) error {
 		all = errors.Join(all, <-errs)
 	}
 	return all
+}
+
+// EndKeepAlives closes each connection after its present response, even if that did not announce it. Otherwise a
+// download that began before the drain could be followed by another request, however much later.
+func (l *Listeners) EndKeepAlives() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, o := range l.open {
+		o.server.EndKeepAlives()
+	}
+	for o := range l.retired {
+		o.server.EndKeepAlives()
+	}
 }

@@ -30,9 +30,10 @@ reload also prints the warnings of the last change, even if saving the file has 
 
 With --upgrade, a new process starts from the binary and the configuration on disk, and takes over
 all sockets and counts. No request is lost, and no quota starts again from zero. The old process
-finishes its requests, and ends its streams after node.drain_timeout. If the new process does not
-become ready, the old one keeps serving, and reload prints the reason and exits with 1. This works
-only on the gateway's machine: it sends HUP to the process in node.data_dir/sluice.pid.`
+ends its streams after node.drain_timeout, and by default gives other requests an hour. If the new
+process does not become ready, the old one keeps serving, and reload prints the reason and exits
+with 1. This works only on the gateway's machine: it sends HUP to the process in
+node.data_dir/sluice.pid.`
 	cmd.Example = "  sluice reload\n  sluice reload --upgrade --config /etc/sluice/sluice.yaml"
 	a := newAPI(cmd)
 	addOptionalReason(cmd)

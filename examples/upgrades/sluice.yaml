@@ -1,5 +1,5 @@
 # A gateway that is replaced while a client sends requests.
-node: {data_dir: data, drain_timeout: 2s}   # time limit for WebSockets and event streams in the old process
+node: {data_dir: data}
 listeners:
   - address: "${LISTEN:-127.0.0.1:8080}"
 admin: {address: "${ADMIN:-127.0.0.1:9090}"}

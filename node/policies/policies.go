@@ -158,7 +158,7 @@ const pruneInterval = time.Hour
 
 // prune deletes expired data until ctx ends. While a deletion waits for its second look, the node is degraded.
 func (p *Policies) prune(ctx context.Context) {
-	for ctx.Err() == nil {
+	for ctx.Err() == nil && !p.Store.Retired() { // a replaced process does not learn of a longer retention
 		next := pruneInterval
 		err := p.pruneOnce(ctx)
 		_, held := errors.AsType[*store.HeldError](err)

@@ -164,7 +164,7 @@ func (c *Chain) TookOver() { close(c.tookOver) }
 // TakeOver makes this process the one that serves, instead of its predecessor. Before the call, the components must be
 // able to do everything except accept connections. After an error, nothing has been taken over.
 func (c *Chain) TakeOver(parts []Part, log *slog.Logger) (past *History, err error) {
-	byName, self := make(map[string]Part), introduction{PID: os.Getpid(), Version: c.version}
+	byName, self := make(map[string]Part), introduction{PID: os.Getpid(), Version: c.version, Hurries: true}
 	for _, p := range parts {
 		byName[p.Name], self.Parts = p, append(self.Parts, p.Name)
 	}
@@ -280,7 +280,7 @@ func (c *Chain) ServePredecessor(
 const predecessorSilence = 10 * time.Second
 
 // AwaitPredecessor waits until the process that this one has replaced has exited or hangs, or ctx ends. That process
-// has its own node.drain_timeout. Call it only after this process has taken over.
+// ends after its own node.drain_timeout. Call it only after this process has taken over.
 //
 // A process that stops must outlast its predecessor. The predecessor's last requests need its decisions. And until the
 // predecessor exits, this process is its child, so a service manager would not learn that it has ended with success.

@@ -23,6 +23,7 @@
 //	may end from here on               ◀── serves  the service manager knows, too
 //	streams, part…  its late counts    ──▶
 //	                                   ◀── end     end your streams now
+//	                                   ◀── hurry   another upgrade waits for your end
 //	                                   ◀── stops   the node is not ready any more
 //
 // Before go, the successor has admitted nothing. So the predecessor can continue as if nothing had happened when the

@@ -101,6 +101,6 @@ func (a Attempt) report(w io.Writer, doc *conf.Document) error {
 		return fmt.Errorf("upgrade failed: %s\nprocess %d (%s) goes on", a.Reason, a.From, a.FromVersion)
 	}
 	fmt.Fprintf(w, "upgraded: process %d (%s) serves as generation %d, ready after %d ms; process %d (%s) finishes what it has, at most %v\n",
-		a.To, a.ToVersion, a.Generation, a.TookMS, a.From, a.FromVersion, doc.Node.DrainTimeout.Std())
+		a.To, a.ToVersion, a.Generation, a.TookMS, a.From, a.FromVersion, DrainLimit(doc))
 	return nil
 }

@@ -37,6 +37,7 @@ type Successor struct {
 
 	serving chan struct{} // closed when the successor serves, or the connection to it has ended
 	late    atomic.Bool   // see killLate
+	hurried wait.Signal   // see Hurry
 
 	// handOver writes these, and others use them only after done.
 	waitingFor string      // what the successor last waited for
@@ -47,7 +48,7 @@ type Successor struct {
 
 func newSuccessor(u *Upgrader, w *wire, parts []Part) *Successor {
 	return &Successor{
-		upgrader: u, parts: parts, wire: w,
+		upgrader: u, parts: parts, wire: w, hurried: wait.NewSignal(),
 		done: make(chan struct{}), responses: make(chan []byte, 1), serving: make(chan struct{}),
 	}
 }
@@ -233,6 +234,7 @@ func (s *Successor) listen() {
 	serves := sync.OnceFunc(func() { close(s.serving) })
 	defer serves()
 	defer close(s.responses)
+	defer s.Hurry() // without the successor, a service manager waits for this process
 	for {
 		kind, content, err := s.wire.receive()
 		if err != nil {
@@ -246,7 +248,10 @@ func (s *Successor) listen() {
 		case msgEnd:
 			s.upgrader.o.Log.Info("an operator ended the streams before node.drain_timeout")
 			s.upgrader.o.EndStreams()
+		case msgHurry:
+			s.Hurry()
 		case msgStops:
+			s.Hurry()
 			s.upgrader.o.Stopping()
 			s.upgrader.o.Log.Info("the new process stops, so this one is not ready any more")
 		}

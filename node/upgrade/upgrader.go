@@ -186,6 +186,7 @@ func (u *Upgrader) Collect(emit telemetry.Emit) {
 // Run upgrades on request until ctx ends or an upgrade succeeds.
 func (u *Upgrader) Run(ctx context.Context) error {
 	for wait.For(ctx, u.wake) == nil {
+		u.o.Chain.hurryPredecessor()
 		if err := u.o.Chain.upgrades.WaitForParent(ctx); ctx.Err() != nil {
 			return ctx.Err()
 		} else if err != nil {

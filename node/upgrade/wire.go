@@ -33,6 +33,7 @@ const (
 	msgEnd      = 'e' // the predecessor ends its streams now
 	msgServes   = 'v' // the successor accepts connections, and the pid file and the service manager know it
 	msgStops    = 'z' // the successor stops, so the node is not ready
+	msgHurry    = 'y' // another upgrade waits for the predecessor's end
 )
 
 // maxMessage bounds a message. Larger parts must be sent in several messages.
@@ -52,6 +53,7 @@ type introduction struct {
 	PID     int      `json:"pid"`
 	Version string   `json:"version"`
 	Parts   []string `json:"parts,omitempty"` // that it knows; a predecessor of 0.11.0 reads them
+	Hurries bool     `json:"hurries"`         // it sends msgHurry
 }
 
 // errAborted is returned when the predecessor has decided to continue.

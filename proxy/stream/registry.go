@@ -84,11 +84,19 @@ func (r *Registry) lockedShards(yield func(*shard) bool) {
 	}
 }
 
+// lateCallGrace is how long a gRPC call may continue whose response begins after all streams have been ended. The
+// message and the status of a unary call follow its head at once.
+const lateCallGrace = time.Second
+
 // add registers a stream. If all streams have been ended, it ends this one, too.
 func (r *Registry) add(s stream, a *Admission) {
 	sh := r.shardOf(s)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
+	if response, _ := s.(*Response); sh.closed && response.IsCall() {
+		time.AfterFunc(lateCallGrace, func() { s.end(endDrain) })
+		return
+	}
 	if sh.closed {
 		s.end(endDrain)
 		return

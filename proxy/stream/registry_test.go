@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sluice/proxy/ban"
+	"sluice/proxy/body"
 	"sluice/proxy/caller"
 )
 
@@ -113,5 +114,21 @@ func TestEndAllEndsStreamsThatBeginBeforeMeanwhileAndAfterwards(t *testing.T) {
 			}
 		}
 		r.Await(t.Context())
+	})
+}
+
+func TestACallThatRespondsAfterEndAllHasTimeForItsMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRegistry()
+		r.EndAll()
+		_, ctx := r.OpenResponse(t.Context(), body.GRPC, new(Admission))
+		synctest.Sleep(lateCallGrace / 2)
+		if ctx.Err() != nil {
+			t.Error("the call was ended before its message could follow")
+		}
+		synctest.Sleep(lateCallGrace)
+		if ctx.Err() == nil {
+			t.Error("a call that streams is not ended")
+		}
 	})
 }

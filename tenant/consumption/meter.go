@@ -80,6 +80,7 @@ type Meter struct {
 	collected wait.Signal // wakes writeLoop
 
 	knownSender  atomic.Value                      // a writer of another node with the same database
+	retired      atomic.Bool                       // see Retire
 	archiveFails atomic.Bool                       // the last entry could not be kept
 	problems     atomic.Pointer[[]billing.Problem] // nil: not looked for yet
 
@@ -149,7 +150,11 @@ func (m *Meter) Run(ctx context.Context, serving <-chan struct{}) error {
 	for range wait.Poll(ctx, intervalSec*time.Second) {
 		m.collect(m.o.Now(), store.WriterRunning)
 		m.collected.Send()
-		m.exports.Use(ctx, m.o.Config().Usage.Exports)
+		if m.retired.Load() {
+			m.exports.Wait()
+		} else {
+			m.exports.Use(ctx, m.o.Config().Usage.Exports)
+		}
 	}
 	m.collect(m.o.Now(), store.WriterEnded)
 	background.Go(m.exports.Wait)
@@ -157,6 +162,10 @@ func (m *Meter) Run(ctx context.Context, serving <-chan struct{}) error {
 	background.Wait()
 	return nil
 }
+
+// Retire leaves exports and upkeep to a successor, because this process no longer follows the configuration. It still
+// writes its own usage.
+func (m *Meter) Retire() { m.retired.Store(true) }
 
 // WriteOften has Run write the counts twice a second, until ctx ends. It is for a drain, which a kill often cuts short.
 func (m *Meter) WriteOften(ctx context.Context) error {
@@ -309,6 +318,9 @@ func (m *Meter) writeSpool(ctx context.Context, s *spool) error {
 // upkeepLoop does the upkeep of the tables once a minute.
 func (m *Meter) upkeepLoop(ctx context.Context) {
 	for range wait.Ticks(ctx, time.Minute) {
+		if m.retired.Load() {
+			return
+		}
 		if err := m.upkeep(ctx, m.o.Now()); err != nil && ctx.Err() == nil {
 			m.o.Log.Warn("usage cannot be added up at the moment; reports stay right", telemetry.KeyError, err)
 		}

@@ -74,10 +74,16 @@ func (s *Store) fileContent() (fileHeader, []*Object) {
 	return header, objects
 }
 
+// Retire leaves the files to a successor, which follows the same changes. Two writers could mix their contents.
+func (s *Store) Retire() { s.retired.Store(true) }
+
+// Retired reports whether Retire was called.
+func (s *Store) Retired() bool { return s.retired.Load() }
+
 // save writes the last known objects to their file. The copy of lost policies is on the disk first, because until then
 // that file may be their last copy.
 func (s *Store) save() error {
-	if s.file == "" {
+	if s.file == "" || s.Retired() {
 		return nil
 	}
 	header, objects := s.fileContent()

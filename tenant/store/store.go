@@ -27,6 +27,7 @@ type Store struct {
 	took       func(time.Duration)
 	giveUp     func() // Options.Unavailable
 	errors     atomic.Uint64
+	retired    atomic.Bool // see Retire
 	health     health
 	unsaved    telemetry.Recent // the file could not be written
 	schema     atomic.Int64     // accepted version of the schema; 0: none

@@ -200,6 +200,9 @@ func (c *conn) close() {
 // await waits for the first byte of a request, without a buffer. It returns nil when one has arrived, and
 // errMove when a new goroutine is to continue the wait. After any other error, the connection ends.
 func (c *conn) await() error {
+	if c.server.noReuse.Load() {
+		return net.ErrClosed
+	}
 	if len(c.in.Buffered()) > 0 {
 		return c.beginHead()
 	}

@@ -88,6 +88,7 @@ type Server struct {
 
 	closing   atomic.Bool
 	leaving   atomic.Bool     // HTTP/2 clients are told to use other connections
+	noReuse   atomic.Bool     // see EndKeepAlives
 	open      context.Context // ends when closing is set
 	stop      context.CancelFunc
 	accepting sync.RWMutex // each Serve holds it for reading
@@ -187,6 +188,9 @@ func (s *Server) Leave() {
 		}
 	}
 }
+
+// EndKeepAlives closes each HTTP/1.1 connection after its present response.
+func (s *Server) EndKeepAlives() { s.noReuse.Store(true) }
 
 // Shutdown stops accepting and closes idle connections. It waits until the others have responded to their request
 // (with Connection: close) and have ended, but not for hijacked connections. A request may be on its way on a

@@ -14,8 +14,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"sluice/internal/testkit"
+	"sluice/test/internal/bound"
 	"sluice/test/internal/gateways"
 	"sluice/test/internal/peers"
 )
@@ -35,7 +37,7 @@ type unit struct {
 var needsSystemManager = regexp.MustCompile(
 	`(?m)^(After|Wants|EnvironmentFile|User|Group|\w+Directory|LimitNOFILE|Protect\w+|Private\w+|RemoveIPC)=.*$`)
 
-func startUnit(t *testing.T, program string) *unit {
+func startUnit(t *testing.T, program, config string) *unit {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "unit") // t.TempDir may be too long for a socket
 	if err != nil {
@@ -52,7 +54,7 @@ func startUnit(t *testing.T, program string) *unit {
 	u.gateway.URL = "http://" + listen
 	vars := u.service.Vars()
 	vars["Dir"], vars["Listen"], vars["Admin"] = dir, listen, admin
-	testkit.WriteTemplate(t, u.gateway.Config, gateways.PatientConfig, vars)
+	testkit.WriteTemplate(t, u.gateway.Config, config, vars)
 	u.writeUnits(dir)
 
 	manager := testkit.Start(t, testkit.Command{Path: "sh", Env: u.env, Args: []string{"-ec", `
@@ -203,7 +205,7 @@ func inEachState(t *testing.T, test func(t *testing.T, u *unit, requests []<-cha
 	for state, reach := range unitStates {
 		for version, program := range first {
 			t.Run(state+", from "+version, func(t *testing.T) {
-				u := startUnit(t, program)
+				u := startUnit(t, program, gateways.PatientConfig)
 				test(t, u, reach(u))
 			})
 		}
@@ -211,6 +213,7 @@ func inEachState(t *testing.T, test func(t *testing.T, u *unit, requests []<-cha
 }
 
 func TestAStopUnderSystemdFinishesAllRequests(t *testing.T) {
+	t.Parallel()
 	inEachState(t, func(t *testing.T, u *unit, requests []<-chan int) {
 		requests = append(requests, u.service.Hold(t, u.gateway.URL))
 		testkit.WriteTemplate(t, u.gateway.Config, "not: [valid", nil) // a stop must not depend on the file
@@ -222,6 +225,7 @@ func TestAStopUnderSystemdFinishesAllRequests(t *testing.T) {
 }
 
 func TestADrainUnderSystemdStaysStopped(t *testing.T) {
+	t.Parallel()
 	inEachState(t, func(t *testing.T, u *unit, requests []<-chan int) {
 		drain := testkit.Start(t, testkit.Command{Path: testkit.Sluice(t), Args: []string{"drain", "-c", u.gateway.Config}})
 		u.awaitDrain()
@@ -234,15 +238,51 @@ func TestADrainUnderSystemdStaysStopped(t *testing.T) {
 }
 
 func TestACrashUnderSystemdIsFollowedByARestart(t *testing.T) {
+	t.Parallel()
 	for state, reach := range unitStates {
 		t.Run(state, func(t *testing.T) {
-			u := startUnit(t, testkit.Sluice(t))
+			u := startUnit(t, testkit.Sluice(t), gateways.PatientConfig)
 			reach(u) // its requests never end, and node.drain_timeout is ten minutes
 			if err := syscall.Kill(gateways.PID(t, u.gateway), syscall.SIGKILL); err != nil {
 				t.Fatal(err)
 			}
 			u.await("NRestarts=1", "ActiveState=active")
 			testkit.NewClient(t, u.gateway.URL).Get("/").Want(200)
+		})
+	}
+}
+
+// With default settings, a replaced process has an hour for its downloads, but only while nobody waits for it.
+func TestAnEndlessDownloadDelaysNoOperatorUnderSystemd(t *testing.T) {
+	t.Parallel()
+	const most = 35 * time.Second
+	released := testkit.Released(t, testkit.LastRelease)
+	for name, act := range map[string]func(*unit){
+		"a stop": func(u *unit) {
+			u.systemctl("stop")
+			u.await("ActiveState=inactive", "Result=success", "NRestarts=0")
+		},
+		"a rollback": func(u *unit) {
+			testkit.CopyProgram(u.t, released, u.binary)
+			u.systemctl("reload")
+			u.await("StatusText=serving, generation 3", "NRestarts=0")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			u := startUnit(t, testkit.Sluice(t), gateways.DefaultDrainConfig)
+			download := u.service.Download(t, u.gateway.URL)
+			old := u.reload()
+			began := time.Now()
+			act(u)
+			took := time.Since(began)
+			t.Logf("it took %v", took)
+			if took > most {
+				bound.TooSlow(t, "it took %v, want at most %v", took, most)
+			}
+			if err := <-download; err == nil || gateways.Running(old) {
+				t.Errorf("the download has ended with %v; the old process runs: %v", err, gateways.Running(old))
+			}
 		})
 	}
 }

@@ -34,6 +34,9 @@ var GuardedConfig = strings.Replace(PublicConfig, "waf: {mode: off}\n", "", 1)
 // PatientConfig is PublicConfig with a drain that lasts longer than any test.
 var PatientConfig = strings.Replace(PublicConfig, "drain_timeout: 3s", "drain_timeout: 10m", 1)
 
+// DefaultDrainConfig is PublicConfig without drain_timeout.
+var DefaultDrainConfig = strings.Replace(PublicConfig, ", drain_timeout: 3s", "", 1)
+
 const OperatorToken = "0123456789abcdef0123456789"
 
 const ClusterConfig = `

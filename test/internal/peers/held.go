@@ -1,12 +1,15 @@
 package peers
 
 import (
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
 )
 
-// HeldService responds to /held only when the test says so, and to all other paths as [everything] does.
+// HeldService responds to /held, and ends the body of /begun, only when the test says so. It responds to all other paths
+// as [everything] does.
 type HeldService struct {
 	*httptest.Server
 	arrived chan struct{}
@@ -22,6 +25,19 @@ func StartHeldService(t *testing.T) *HeldService {
 		select {
 		case <-s.Release:
 		case <-r.Context().Done():
+		}
+	})
+	mux.HandleFunc("/begun", func(w http.ResponseWriter, r *http.Request) {
+		for {
+			_, _ = io.WriteString(w, "part")
+			_ = http.NewResponseController(w).Flush() // a failure ends the context
+			select {
+			case <-time.After(time.Second):
+			case <-s.Release:
+				return
+			case <-r.Context().Done():
+				return
+			}
 		}
 	})
 	s.Server = httptest.NewServer(mux)
@@ -57,6 +73,23 @@ func (s *HeldService) Hold(t *testing.T, gatewayURL string) <-chan int {
 		t.Fatalf("the request has ended with %d before it reached the service", early)
 	}
 	return status
+}
+
+// Download begins a download through the gateway that flows until Finish. The channel gets its result.
+func (s *HeldService) Download(t *testing.T, gatewayURL string) <-chan error {
+	t.Helper()
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	response, err := client.Get(gatewayURL + "/begun")
+	if err != nil {
+		t.Fatal(err)
+	}
+	result := make(chan error, 1)
+	go func() {
+		defer response.Body.Close()
+		_, err := io.Copy(io.Discard, response.Body)
+		result <- err
+	}()
+	return result
 }
 
 // Finish lets the service respond to these requests, which must succeed.
