@@ -8,11 +8,12 @@ import (
 
 	"sluice/internal/must"
 	"sluice/internal/testkit"
+	"sluice/test/internal/gateways"
 )
 
 // A package's upgrade checks the file that the unit names, with the variables that systemd would give the gateway.
 func TestTheCheckOfAPackageFollowsTheDropInsOfTheUnit(t *testing.T) {
-	u := startUnit(t, testkit.Sluice(t))
+	u := startUnit(t, testkit.Sluice(t), gateways.PatientConfig)
 	dir := u.gateway.Dir
 	write := func(name, text string) { must.Do(os.WriteFile(dir+"/"+name, []byte(text), 0o700)) }
 	write("systemctl", "#!/bin/sh\nexec "+must.Get(exec.LookPath("systemctl"))+` --user "$@"`)

@@ -18,7 +18,7 @@ import (
 // The gateway says nothing if it cannot make huge pages, so only this test would notice that the unit forbids a call.
 func TestTheUnitAllowsHugePages(t *testing.T) {
 	requireHugePages(t)
-	u := startUnit(t, testkit.Sluice(t))
+	u := startUnit(t, testkit.Sluice(t), gateways.PatientConfig)
 	u.awaitHugePagesInACrowd()
 	u.awaitEnd(u.reload())
 	u.awaitHugePagesInACrowd()
