@@ -75,8 +75,8 @@ func TestRequestsOutlastTheDefaultDrainTimeout(t *testing.T) {
 	})
 	testkit.Eventually(t, testkit.Timeout, func() error {
 		invoice, _ := cli.Combined(t, "usage", "-c", g.Config, "-o", "invoice")
-		if !strings.Contains(invoice, ",requests,3,") {
-			return fmt.Errorf("the usage lacks the three requests that have ended: %s", invoice)
+		if !strings.Contains(invoice, ",served,,requests,2,") {
+			return fmt.Errorf("the usage lacks the request and the download: %s", invoice)
 		}
 		return nil
 	})
