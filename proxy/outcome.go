@@ -128,8 +128,8 @@ func (req *request) settle() {
 }
 
 // restoreStreamStatus records a stream that its client has closed with the status that was sent, because that is how
-// streams end. A client still counts as gone if it has stalled its upload, or has asked for a result, as from a language
-// model, and got none of it. It must follow settle, which needs to know that the client has left.
+// streams end. A client still counts as gone if it has stalled its upload, or has asked for a result, as from a
+// language model, and got none of it. It must follow settle, which needs to know that the client has left.
 func (req *request) restoreStreamStatus() {
 	rec := &req.record
 	if !req.exchange.IsStream || rec.Origin != reject.ClientGone.Word {

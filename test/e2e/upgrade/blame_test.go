@@ -94,7 +94,9 @@ func TestAStopMarksTheRequestsThatItCutsInAQueue(t *testing.T) {
 		defer c.Close()
 		_, _ = io.WriteString(c, "GET /queued HTTP/1.1\r\nHost: a\r\n\r\n")
 	}
-	testkit.Await(t, "the requests wait", func() bool { return gateways.Metric(t, g, `sluice_capacity_waiting{service="app"}`) == queued })
+	testkit.Await(t, "the requests wait", func() bool {
+		return gateways.Metric(t, g, `sluice_capacity_waiting{service="app"}`) == queued
+	})
 	g.Stop()
 	ends := loggedEnds(g, "/queued")
 	if len(ends) != queued || slices.ContainsFunc(ends, func(e loggedEnd) bool { return e.Outcome != "stopped" }) {

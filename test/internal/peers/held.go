@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// HeldService responds to /held, and ends the body of /begun, only when the test says so. It responds to all other paths
-// as [everything] does.
+// HeldService responds to /held, and ends the body of /begun, only when the test says so. It responds to all other
+// paths as [everything] does.
 type HeldService struct {
 	*httptest.Server
 	arrived chan struct{}
