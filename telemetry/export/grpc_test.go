@@ -100,11 +100,13 @@ func TestOTLPOverGRPC(t *testing.T) {
 		after          time.Duration
 		says           string
 	}{
-		"partial":          {1, 0, 0, "too old"},
-		"throttle":         {0, 2, 7 * time.Second, "status 8"},
-		"UNAVAILABLE":      {0, 2, 0, "not now"},
-		"UNAUTHENTICATED":  {2, 0, 0, "status 16"},
-		"INVALID_ARGUMENT": {2, 0, 0, "status 3"},
+		"partial":           {1, 0, 0, "too old"},
+		"throttle":          {0, 2, 7 * time.Second, "status 8"},
+		"UNAVAILABLE":       {0, 2, 0, "not now"},
+		"UNAUTHENTICATED":   {0, 2, 0, "status 16"},
+		"PERMISSION_DENIED": {0, 2, 0, "status 7"},
+		"UNIMPLEMENTED":     {0, 2, 0, "status 12"},
+		"INVALID_ARGUMENT":  {2, 0, 0, "status 3"},
 	} {
 		part := deliver(NewOTLP, HTTPOptions{Headers: map[string]string{"Response": response}}, someLines(0, 2))
 		if part == nil || part.Refused != want.refused || int(countLines(part.Retry)) != want.again ||

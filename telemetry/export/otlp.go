@@ -26,7 +26,7 @@ import (
 func NewOTLP(o HTTPOptions) Protocol {
 	about := resourceOf(&o, map[string]string{"log.stream": o.Stream})
 	const method = "/opentelemetry.proto.collector.logs.v1.LogsService/Export"
-	return newOTLP(o, "/v1/logs", method, func(lines []byte) proto.Message {
+	return newOTLP(o, "/v1/logs", method, refusesLogs, func(lines []byte) proto.Message {
 		scope := &logs.ScopeLogs{Scope: &common.InstrumentationScope{Name: "sluice"}}
 		for _, line := range each(lines) {
 			scope.LogRecords = append(scope.LogRecords, record(line))
@@ -50,9 +50,11 @@ func resourceOf(o *HTTPOptions, more map[string]string) *resource.Resource {
 }
 
 // newOTLP sends the message that request makes of lines: to path by OTLP/HTTP, or to method by gRPC.
-func newOTLP(o HTTPOptions, path, method string, request func(lines []byte) proto.Message) Protocol {
+func newOTLP(o HTTPOptions, path, method string, isRefusal func(status int) bool,
+	request func(lines []byte) proto.Message,
+) Protocol {
 	form := encoding{
-		contentType: "application/x-protobuf", inspect: inspectOTLP, isRefusal: refusesOTLP,
+		contentType: "application/x-protobuf", inspect: inspectOTLP, isRefusal: isRefusal,
 		encode: func(dst, lines []byte) []byte {
 			message := must.Get(proto.Marshal(request(lines)))
 			if !o.Gzip {
@@ -85,6 +87,16 @@ func refusesOTLP(status int) bool {
 		return false
 	}
 	return status >= 400
+}
+
+// refusesLogs is refusesOTLP without the statuses of a wrong token or URL. The specification forbids a retry, but an
+// operator can fix these, and no line should be lost meanwhile.
+func refusesLogs(status int) bool {
+	switch status {
+	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound:
+		return false
+	}
+	return refusesOTLP(status)
 }
 
 // inspectOTLP returns how many records or spans a collector refused in a successful response.

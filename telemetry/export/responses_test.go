@@ -243,3 +243,19 @@ func TestOnlyThreeStatusesSayThatALineIsInvalid(t *testing.T) {
 		}
 	}
 }
+
+func TestAWrongTokenOrURLOfOTLPDelaysLogsAndDropsSpans(t *testing.T) {
+	for _, status := range []int{401, 403, 404} {
+		r := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
+		o := HTTPOptions{URL: r.URL}
+		got, ok := errors.AsType[*Undelivered](NewOTLP(o).Deliver(t.Context(), someLines(0, 4)))
+		if !ok || got.Refused != 0 || countLines(got.Retry) != 4 {
+			t.Errorf("%d: %+v, want all lines tried again", status, got)
+		}
+		got, ok = errors.AsType[*Undelivered](NewOTLPTraces(o).Deliver(t.Context(), []byte(`{"name":"GET /"}`+"\n")))
+		if !ok || got.Refused != 1 || len(got.Retry) != 0 {
+			t.Errorf("%d: %+v, want the span dropped", status, got)
+		}
+		r.Close()
+	}
+}

@@ -14,7 +14,7 @@ import (
 func NewOTLPTraces(o HTTPOptions) Protocol {
 	about := resourceOf(&o, nil)
 	const method = "/opentelemetry.proto.collector.trace.v1.TraceService/Export"
-	return newOTLP(o, "/v1/traces", method, func(lines []byte) proto.Message {
+	return newOTLP(o, "/v1/traces", method, refusesOTLP, func(lines []byte) proto.Message {
 		scope := &trace.ScopeSpans{Scope: &common.InstrumentationScope{Name: "sluice"}}
 		for _, line := range each(lines) {
 			scope.Spans = append(scope.Spans, spans(line)...)
