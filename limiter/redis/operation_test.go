@@ -3,6 +3,7 @@ package redis
 import (
 	"context"
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -136,4 +137,28 @@ func TestTheSlotsAreReadAgainAfterAFailure(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+func TestOnlyADeadPrimaryWithSlotsFailsAScan(t *testing.T) {
+	t.Parallel()
+	owner := redistest.StartSharded(t, 1).Servers[0]
+	_, bus, _ := net.SplitHostPort(testkit.FreeAddr(t))
+	spare := redistest.StartWith(t, "--cluster-enabled", "yes", "--cluster-port", bus)
+	host, port, _ := net.SplitHostPort(spare.Address)
+	owner.Do("cluster", "meet", host, port, bus)
+	operator := direct(t, owner)
+	testkit.Await(t, "the cluster has two primaries", func() bool {
+		return strings.Count(operator.ClusterNodes(t.Context()).Val(), "master") == 2
+	})
+	spare.Kill()
+
+	c := connectTo(t, conf.Redis{Addresses: []string{owner.Address}, Cluster: true})
+	ignore := func([]lease.Key) error { return nil }
+	if err := c.Keys(t.Context(), ignore); err != nil || owner.Calls("scan") == 0 {
+		t.Errorf("beside a dead primary without slots: %v after %d scans", err, owner.Calls("scan"))
+	}
+	owner.Kill()
+	if err := c.Keys(t.Context(), ignore); err == nil {
+		t.Error("the scan succeeds without the primary that has the keys")
+	}
 }

@@ -150,32 +150,54 @@ const scanCount = 512
 // Keys calls found with the keys that have allocation tables, some at a time, until it returns an error. A key may
 // come twice. In a Redis Cluster, several goroutines call found.
 func (c *Client) Keys(ctx context.Context, found func([]lease.Key) error) error {
-	scan := func(ctx context.Context, server goredis.Cmdable) error {
-		for cursor := uint64(0); ; {
-			var names []string
-			var next uint64
-			err := retryTimeouts(ctx, func() (err error) {
-				names, next, err = server.Scan(ctx, cursor, globEscaper.Replace(c.name)+":{*}:*", scanCount).Result()
-				return err
-			})
-			if goredis.HasErrorPrefix(err, "NOPERM") || goredis.HasErrorPrefix(err, "unknown command") {
-				return ErrNoScan
-			}
-			if err != nil {
-				return fmt.Errorf("redis: %s", c.explain(err))
-			}
-			if err := found(parseKeys(names)); err != nil || next == 0 {
-				return err
-			}
-			cursor = next
+	cluster, ok := connections(c).(*goredis.ClusterClient)
+	if !ok {
+		return c.scan(ctx, connections(c), found)
+	}
+	return cluster.ForEachMaster(ctx, func(ctx context.Context, server *goredis.Client) error {
+		// A cluster lists a dead primary until it is told to forget it. One that responds is scanned even without a
+		// slot, because it may be importing one.
+		err := c.scan(ctx, server, found)
+		if errors.Is(err, errScanFailed) && !c.mayHaveSlots(ctx, cluster, server) {
+			return nil
+		}
+		return err
+	})
+}
+
+var errScanFailed = errors.New("redis")
+
+// scan is [Client.Keys] for one server.
+func (c *Client) scan(ctx context.Context, server goredis.Cmdable, found func([]lease.Key) error) error {
+	for cursor := uint64(0); ; {
+		var names []string
+		var next uint64
+		err := retryTimeouts(ctx, func() (err error) {
+			names, next, err = server.Scan(ctx, cursor, globEscaper.Replace(c.name)+":{*}:*", scanCount).Result()
+			return err
+		})
+		if goredis.HasErrorPrefix(err, "NOPERM") || goredis.HasErrorPrefix(err, "unknown command") {
+			return ErrNoScan
+		}
+		if err != nil {
+			return fmt.Errorf("%w: %s", errScanFailed, c.explain(err))
+		}
+		if err := found(parseKeys(names)); err != nil || next == 0 {
+			return err
+		}
+		cursor = next
+	}
+}
+
+// mayHaveSlots reports false if other primaries have all slots that the keys use.
+func (c *Client) mayHaveSlots(ctx context.Context, cluster *goredis.ClusterClient, server *goredis.Client) bool {
+	for tag := range c.tags {
+		owner, err := cluster.MasterForKey(ctx, c.register(tag))
+		if err != nil || owner.Options().Addr == server.Options().Addr {
+			return true
 		}
 	}
-	if cluster, ok := connections(c).(*goredis.ClusterClient); ok {
-		return cluster.ForEachMaster(ctx, func(ctx context.Context, server *goredis.Client) error {
-			return scan(ctx, server)
-		})
-	}
-	return scan(ctx, connections(c))
+	return false
 }
 
 var globEscaper = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`)
