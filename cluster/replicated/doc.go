@@ -18,8 +18,9 @@
 //     the entry expires.
 //  3. An entry is never returned after its expiry.
 //  4. A replaced version does not come back. Its replacement is remembered, if need be as a tombstone,
-//     until every version that it replaced has expired, but at most a day after its own end
-//     ([Retention]).
+//     until every version that it replaced has expired, but at most 31 days after its own end
+//     ([Retention]). After the first day it is dormant: it is not in the digest, and takes no room from entries. A
+//     node that still has the replaced version differs in that range, and so gets the replacement.
 //  5. A stamp more than [MaxAhead] ahead of the wall clock is refused, so that one wrong clock cannot
 //     move the others.
 //  6. Memory is bounded: by kinds, by entries per kind, and by bytes per entry.
@@ -41,8 +42,8 @@
 //
 // A kind that has reached its maximum number of entries refuses new keys from this node with [ErrFull]. From other
 // nodes it accepts up to twice as many, because several nodes may have filled the kind at the same time. A node that
-// was partitioned for longer than a day may bring back an entry that was deleted in the meantime. A damaged file is
-// renamed to .bad.
+// was partitioned for longer than 31 days may bring back an entry that was deleted in the meantime. So may one whose
+// tombstone was the oldest of more than [MaxPerKind] dormant ones. A damaged file is renamed to .bad.
 //
 // # What it does not do
 //

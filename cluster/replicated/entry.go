@@ -21,11 +21,16 @@ const (
 )
 
 // Retention is how long a deleted or expired version is remembered, at most.
-const Retention = 24 * time.Hour
+const Retention = 31 * 24 * time.Hour
 
 const (
 	retentionMS = int64(Retention / time.Millisecond)
-	never       = int64(math.MaxInt64)
+
+	// comparedMS is how long the digest has such a version, at most. Nodes that disagree about it would exchange their
+	// entries without end, so it is part of the protocol.
+	comparedMS = int64(24 * time.Hour / time.Millisecond)
+
+	never = int64(math.MaxInt64)
 )
 
 // Version is one version of an entry as nodes exchange it. It is immutable.
@@ -64,7 +69,13 @@ func (v *Version) consistent() bool {
 }
 
 // forgetAt returns when the version can be forgotten, in Unix milliseconds.
-func (v *Version) forgetAt() int64 {
+func (v *Version) forgetAt() int64 { return v.neededUntil(retentionMS) }
+
+// dormantAt returns when the version leaves the digest, in Unix milliseconds.
+func (v *Version) dormantAt() int64 { return v.neededUntil(comparedMS) }
+
+// neededUntil returns when all that the version has replaced has expired, but at most limitMS after its own end.
+func (v *Version) neededUntil(limitMS int64) int64 {
 	ended := v.expires
 	if v.Deleted {
 		ended = v.Stamp.ms()
@@ -72,7 +83,7 @@ func (v *Version) forgetAt() int64 {
 	if ended == never {
 		return never
 	}
-	return max(ended, min(v.retainUntil, ended+retentionMS))
+	return max(ended, min(v.retainUntil, ended+limitMS))
 }
 
 // Forgettable reports whether the version can be forgotten.

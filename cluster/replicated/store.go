@@ -26,7 +26,7 @@ type Options struct {
 	Path string
 
 	MaxKinds   int // Default: 64
-	MaxPerKind int // entries and tombstones of one kind. Default: 10,000
+	MaxPerKind int // entries and tombstones of one kind, beside as many dormant ones. Default: 10,000
 
 	Now    func() time.Time // wall clock. Default: time.Now
 	Logger *slog.Logger     // Default: nothing is logged
@@ -66,10 +66,11 @@ type Store struct {
 	mu      sync.RWMutex
 	clock   hlc
 	kinds   map[string]map[string]*record
+	dormant map[string]int // how many records of each kind are dormant
 	digest  *digest.Digest
 	live    int
 	total   int
-	due     int64 // when the next record expires or can be forgotten, in Unix milliseconds
+	due     int64 // when the next record expires, becomes dormant or can be forgotten, in Unix milliseconds
 	dirty   bool  // the file does not have the latest changes
 	frozen  bool
 	refused map[string]uint64
@@ -88,6 +89,7 @@ type record struct {
 	hash       uint64
 	rangeIndex uint16
 	visible    bool // live, as the watchers know it
+	dormant    bool // it has ended over a day ago, and is not in the digest
 }
 
 // Open returns a store with the entries of the file, if there is one. A damaged file is set aside
@@ -101,6 +103,7 @@ func Open(o Options) (*Store, error) {
 	s := &Store{
 		o: o, log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), kinds: map[string]map[string]*record{},
 		refused: map[string]uint64{}, due: never, dueSooner: wait.NewSignal(), digest: digest.New(Ranges),
+		dormant: map[string]int{},
 	}
 	if o.Path != "" {
 		if err := s.load(); err != nil {
@@ -187,6 +190,8 @@ func (s *Store) Merge(entries []*Version) (changed []*Version) {
 			continue
 		case known == nil && e.forgetAt() <= now:
 			continue // ended before it arrived
+		case known == nil && e.dormantAt() <= now && s.dormant[e.Kind] >= s.o.MaxPerKind:
+			continue // its sender still has it
 		case known == nil && s.full(e.Kind, 2):
 			s.refused["full"]++
 			continue
@@ -208,7 +213,7 @@ func (s *Store) full(kind string, factor int) bool {
 	if k == nil && len(s.kinds) >= s.o.MaxKinds*factor {
 		return true
 	}
-	return len(k) >= s.o.MaxPerKind*factor
+	return len(k)-s.dormant[kind] >= s.o.MaxPerKind*factor
 }
 
 // put stores e, which is newer than the stored version. It queues the change for the watchers. The caller
@@ -219,17 +224,17 @@ func (s *Store) put(e *Version, now int64) {
 		k = map[string]*record{}
 		s.kinds[e.Kind] = k
 	}
-	r := &record{Version: e, hash: e.hash(), visible: e.live(now)}
+	r := &record{Version: e, hash: e.hash(), visible: e.live(now), dormant: e.dormantAt() <= now}
 	old := k[e.Key]
 	if old != nil {
 		r.rangeIndex = old.rangeIndex
-		s.toggle(old)
+		s.tally(old, -1)
 	} else {
 		r.rangeIndex = rangeOf(e.Kind, e.Key)
 		s.total++
 	}
 	k[e.Key] = r
-	s.toggle(r)
+	s.tally(r, 1)
 	s.dirty = true
 	if at := r.changesAt(); at < s.due {
 		s.due = at
@@ -249,14 +254,23 @@ func (s *Store) put(e *Version, now int64) {
 	}
 }
 
-// toggle adds a record's hash to the digest, or removes it.
-func (s *Store) toggle(r *record) { s.digest.Toggle(int(r.rangeIndex), r.hash) }
+// tally adds a record to the digest or to the dormant ones with n = 1, and removes it with n = -1.
+func (s *Store) tally(r *record, n int) {
+	if r.dormant {
+		s.dormant[r.Kind] += n
+	} else {
+		s.digest.Toggle(int(r.rangeIndex), r.hash)
+	}
+}
 
 func (r *record) changesAt() int64 {
-	if r.visible {
+	switch {
+	case r.visible:
 		return r.expires
+	case r.dormant:
+		return r.forgetAt()
 	}
-	return r.forgetAt()
+	return r.dormantAt()
 }
 
 func (v *Version) entry() Entry {
@@ -299,28 +313,54 @@ func (s *Store) Sweep() {
 	if s.due <= now {
 		s.due = never
 		for kind, k := range s.kinds {
-			for key, r := range k {
+			for _, r := range k {
 				if r.visible && !r.live(now) {
 					r.visible = false
 					s.live--
 					s.enqueue(Change{Entry: r.entry(), Removed: true})
 				}
 				if r.forgetAt() <= now {
-					s.toggle(r)
-					delete(k, key)
-					s.total--
-					s.dirty = true
+					s.forget(r)
 					continue
+				}
+				if !r.dormant && r.dormantAt() <= now {
+					s.tally(r, -1)
+					r.dormant = true
+					s.tally(r, 1)
 				}
 				s.due = min(s.due, r.changesAt())
 			}
+			s.trimDormant(kind)
 			if len(k) == 0 {
 				delete(s.kinds, kind)
+				delete(s.dormant, kind)
 			}
 		}
 	}
 	s.mu.Unlock()
 	s.notify()
+}
+
+// forget removes a record that is not visible. The caller holds mu.
+func (s *Store) forget(r *record) {
+	s.tally(r, -1)
+	delete(s.kinds[r.Kind], r.Key)
+	s.total--
+	s.dirty = true
+}
+
+// trimDormant forgets the oldest dormant records of a kind that has too many. The caller holds mu.
+func (s *Store) trimDormant(kind string) {
+	excess := s.dormant[kind] - s.o.MaxPerKind
+	if excess <= 0 {
+		return
+	}
+	dormant := slices.Collect(maps.Values(s.kinds[kind]))
+	dormant = slices.DeleteFunc(dormant, func(r *record) bool { return !r.dormant })
+	slices.SortFunc(dormant, func(a, b *record) int { return a.Stamp.Compare(b.Stamp) })
+	for _, r := range dormant[:excess] {
+		s.forget(r)
+	}
 }
 
 // Stats are the statistics of a store.

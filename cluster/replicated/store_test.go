@@ -203,7 +203,7 @@ func TestALoserDoesNotComeBackWhenTheWinnerHasEnded(t *testing.T) {
 			t.Fatalf("after %v %d entries are back", c.now().Sub(newClock().t), got)
 		}
 	}
-	c.add(25 * time.Hour)
+	c.add(Retention)
 	s.Sweep()
 	if st := s.Stats(); st.Tombstones != 0 {
 		t.Errorf("%d tombstones are left", st.Tombstones)
@@ -488,5 +488,77 @@ func BenchmarkMergeKnown(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		s.Merge(all)
+	}
+}
+
+const day = 24 * time.Hour
+
+// repair sends each store the versions of the ranges in which the two differ, as nodes do.
+func repair(t *testing.T, a, b *Store) {
+	t.Helper()
+	differing, _, err := a.Diff(b.AppendDigest(nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.Merge(b.VersionsIn(&differing))
+	b.Merge(a.VersionsIn(&differing))
+	a.Sweep()
+	b.Sweep()
+}
+
+func TestANodeThatWasAwayBringsNothingBack(t *testing.T) {
+	for _, away := range []time.Duration{time.Hour, 3 * day, 31*day - time.Minute} {
+		c := newClock()
+		stays, leaves := open(t, Options{Node: 1, Now: c.now}), open(t, Options{Node: 2, Now: c.now})
+		for _, key := range []string{"lifted", "shortened", "kept"} {
+			set(t, stays, "ban", key, "", c.now().Add(90*day))
+		}
+		repair(t, stays, leaves)
+		set(t, stays, "ban", "shortened", "", c.now().Add(time.Minute))
+		if err := stays.Delete("ban", "lifted"); err != nil {
+			t.Fatal(err)
+		}
+		c.add(away)
+		stays.Sweep()
+		restarted := open(t, Options{Node: 1, Now: c.now})
+		if err := restarted.Restore(stays.Encode()); err != nil {
+			t.Fatal(err)
+		}
+		repair(t, restarted, leaves)
+		for _, s := range []*Store{restarted, leaves} {
+			if got := s.List("ban"); len(got) != 1 || got[0].Key != "kept" || s.Root() != stays.Root() {
+				t.Errorf("after %v, node %d has %v and the root %x, want %x", away, s.o.Node, got, s.Root(), stays.Root())
+			}
+		}
+	}
+}
+
+// A node of 0.11.0 forgets a tombstone after a day, and must then have the same digest.
+func TestOldTombstonesAreBoundedAndTakeNoRoom(t *testing.T) {
+	c := newClock()
+	s := open(t, Options{Node: 1, Now: c.now, MaxPerKind: 3})
+	emptyRoot := s.Root()
+	for round := range 4 {
+		set(t, s, "ban", fmt.Sprint("expires", round), "", c.now().Add(time.Hour))
+		for i := range 2 {
+			key := fmt.Sprint(round, i)
+			set(t, s, "ban", key, "", c.now().Add(90*day))
+			if err := s.Delete("ban", key); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c.add(day)
+		s.Sweep()
+		if got, want := s.Stats().Tombstones, min(2*(round+1), 3); got != want || s.Root() != emptyRoot {
+			t.Fatalf("day %d: %d tombstones and the root %x, want %d and %x", round, got, s.Root(), want, emptyRoot)
+		}
+	}
+	if oldest := slices.MinFunc(s.all(), compare); oldest.Key != "2 1" {
+		t.Errorf("the oldest tombstone is %q, want the third from the end", oldest.Key)
+	}
+	c.add(30 * day)
+	s.Sweep()
+	if got := s.Stats().Tombstones; got != 0 {
+		t.Errorf("%d tombstones after 31 days", got)
 	}
 }
