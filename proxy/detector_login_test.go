@@ -158,6 +158,7 @@ waf: {mode: "off", detector: {mode: enforce, brute_force: {count: 3}}}
 	g.get("/good", "X-Forwarded-For: 203.0.113.1")
 	g.awaitVerdicts()
 	const same, ended = "Authorization: Bearer undefined", "Cookie: session=ended"
+	const own = "eyJhbGciOiJIUzI1NiJ9.e30#.dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk" // a JWT of the service
 	expired := "Authorization: " + g.token(issuer.Claims{Tenant: "acme", TTL: -time.Hour})
 	valid := "Authorization: " + g.token(issuer.Claims{Tenant: "acme"})
 	for i, c := range []struct {
@@ -175,6 +176,8 @@ waf: {mode: "off", detector: {mode: enforce, brute_force: {count: 3}}}
 		{"/unplaced/#?page=#", "", []string{expired, "Referer: https://app.example/#"}, false},
 		{"/unplaced/", "", []string{"Authorization: EXPIRED"}, false},
 		{"/first/", "", []string{ended, "Authorization: EXPIRED"}, false},
+		{"/bearer/", "", []string{"Authorization: Bearer " + own}, false},
+		{"/sessions/", "", []string{"Cookie: seen=#; session=" + own}, false},
 
 		{"/tokens/", "", []string{same + "#"}, true},
 		{"/open/login", "password=#", []string{same}, true},
@@ -192,7 +195,14 @@ waf: {mode: "off", detector: {mode: enforce, brute_force: {count: 3}}}
 		{"/checks/", "", []string{same, "Host: t#.example"}, true},
 		{"/sessions/", "", []string{ended, "Host: t#.example"}, true},
 		{"/mixed/", "", []string{ended, valid, "Host: t#.example"}, true},
-		{"/bearer/", "", []string{expired + "#"}, true},
+		{"/bearer/", "", []string{"Authorization: Bearer opaque#"}, true},
+		{"/bearer/", "", []string{"Authorization: Bearer eyJ.#.short"}, true},
+		{"/bearer/", "", []string{"Authorization: Bearer " + own + " #"}, true},
+		{"/sessions/", "", []string{"Cookie: session=" + own, "X-Otp: #"}, true},
+		{"/sessions/", "", []string{"Cookie: session=" + own + "; session=#"}, true},
+		{"/sessions/", "", []string{"Cookie: session=" + own, "Authorization: Basic YTp#"}, true},
+		{"/names/", "password=#", []string{"Authorization: Bearer " + own}, true},
+		{"/open/login", "password=#", []string{"Authorization: Bearer " + own}, true},
 	} {
 		var got []int
 		for n := range 5 {

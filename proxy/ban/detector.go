@@ -21,6 +21,8 @@ type Authorizer interface {
 	// Presented returns all that the authorizer may have taken for a credential besides Authorization, and for the
 	// name of an account. Both are nil if none was asked.
 	Presented() (credential, account []string)
+	// PresentedOnlyJWTs reports whether one was asked, and each credential of the request is a JWT.
+	PresentedOnlyJWTs() bool
 }
 
 // Observation returns the detector's view of a finished request. Clients on an allowlist do not count, nor does the
@@ -168,6 +170,8 @@ func (c *Check) signalsOf401(authorizer Authorizer) (detector.Signal, detector.G
 		return detector.Refused, 0 // it guesses nothing, but may be part of a scan
 	case c.caller.HadGenuineToken() && (c.caller.HadFailure() || !askedAuthorizer):
 		return 0, 0 // a customer with an old token, or a mistake in the configuration
+	case authorizer.PresentedOnlyJWTs():
+		return detector.Refused, 0 // nobody can guess a signature, but a scanner can send any token
 	}
 	guess := detector.GuessOf(slices.Concat(c.caller.Presented(), credential, account))
 	return detector.AuthFailure | detector.Refused, guess

@@ -131,6 +131,38 @@ func (d *Decision) Presented() (credential, account []string) {
 	return credential, append(account, head.Path)
 }
 
+// PresentedOnlyJWTs reports whether the authorizer has got a JWT in the places that its settings name, and the request
+// has no other kind of credential, such as a second factor. d may be nil.
+func (d *Decision) PresentedOnlyJWTs() bool {
+	if d == nil || d.result == nil {
+		return false
+	}
+	h := d.Rewrite.Head.HTTP.Header
+	var named []string
+	for _, place := range d.route.authorizer.Credential {
+		named = append(named, header.At(h, place)...)
+	}
+	all := slices.Concat(named, d.Caller.Presented(), h["Proxy-Authorization"])
+	isOther := func(value string) bool { return value != "" && !isJWT(value) }
+	return slices.ContainsFunc(named, isJWT) && !slices.ContainsFunc(all, isOther)
+}
+
+// minSignatureBytes is the length of 128 bits in base64url. No algorithm of RFC 7518 has a shorter signature or tag.
+const minSignatureBytes = 22
+
+// isJWT reports whether value has the form of a signed or an encrypted JWT, alone or after Bearer. It allows nothing
+// beside the token, where a lenient authorizer could find a guess.
+func isJWT(value string) bool {
+	if scheme, token, ok := strings.Cut(value, " "); ok && strings.EqualFold(scheme, "Bearer") {
+		value = token
+	}
+	const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_."
+	dots := strings.Count(value, ".")
+	signature := value[strings.LastIndexByte(value, '.')+1:]
+	hasParts := (dots == 2 || dots == 4) && len(signature) >= minSignatureBytes
+	return hasParts && strings.HasPrefix(value, "eyJ") && strings.Trim(value, alphabet) == ""
+}
+
 // bodyFor returns the whole body, because an authorizer must not decide about a part. OPA gets it decoded.
 func (d *Decision) bodyFor(a *Authorizer) ([]byte, *reject.Rejection) {
 	limit := int(a.Body)

@@ -128,10 +128,10 @@ func productionFirewall(t *testing.T) string {
 	return regexp.MustCompile(`(?m)^waf:\n( .*\n)+`).FindString(repositoryFile(t, "examples/production/sluice.yaml"))
 }
 
-func TestTheGuideKeepsExpiredTokensFromBanningAnOffice(t *testing.T) {
+func TestTheGuideKeepsExpiredSessionsFromBanningAnOffice(t *testing.T) {
 	t.Parallel()
 	api := gateways.GuideBlocks(t, "authorization.md", "Use your own login")[0]
-	counts := gateways.GuideBlocks(t, "authorization.md", "Keep expired tokens from banning an office")[0]
+	counts := gateways.GuideBlocks(t, "authorization.md", "Keep expired sessions from banning an office")[0]
 	for name, c := range map[string]struct {
 		settings  string
 		exception bool
