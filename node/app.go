@@ -144,7 +144,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		return nil, err
 	}
 	var err error
-	if a.logs, err = openLogs(doc, version, chain.Generation, log); err != nil {
+	if a.logs, err = openLogs(doc, version, chain.Generation, log, o.redactor); err != nil {
 		return nil, err
 	}
 	if a.token, err = operatorToken(doc); err != nil {

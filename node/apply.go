@@ -40,6 +40,10 @@ func (a *app) use(doc *conf.Document) (kept *proxy.Prepared, problems conf.Probl
 	if tested.Err() != nil && !coldStart {
 		return nil, tested
 	}
+	commitRedaction, err := a.logs.redactor.prepare(doc)
+	if err != nil {
+		return nil, conf.Problems{{Position: doc.Pos("logs.redact"), Path: "logs.redact", Message: err.Error()}}
+	}
 	prepared, problems = a.listeners.Prepare(all)
 	if problems.Err() != nil {
 		return nil, problems
@@ -47,6 +51,7 @@ func (a *app) use(doc *conf.Document) (kept *proxy.Prepared, problems conf.Probl
 	if problems := a.gateway.Apply(compiled); problems != nil {
 		return nil, problems
 	}
+	commitRedaction()
 	a.served.file = doc
 	a.served.compiled = warnings
 	a.served.handOver(objects)
@@ -174,7 +179,6 @@ func (a *app) needsUpgrade(doc *conf.Document) (paths []string) {
 		"logs.access":      was.Logs.Access == doc.Logs.Access,
 		"logs.security":    was.Logs.Security == doc.Logs.Security,
 		"logs.payload":     samePayloadFile(&was.Logs.Payload, &doc.Logs.Payload),
-		"logs.redact":      reflect.DeepEqual(was.Logs.Redact, doc.Logs.Redact),
 		"logs.outputs":     reflect.DeepEqual(was.Logs.Outputs, doc.Logs.Outputs),
 		"traces":           sameCollector(was.Traces, doc.Traces),
 		"cluster":          reflect.DeepEqual(was.Cluster, doc.Cluster),

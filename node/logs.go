@@ -11,13 +11,12 @@ import (
 	"sluice/conf"
 	"sluice/telemetry"
 	"sluice/telemetry/payload"
-	"sluice/telemetry/redact"
 	"sluice/telemetry/trace"
 )
 
 // logs are the log streams of this process, with the redactor for all of them.
 type logs struct {
-	redactor *redact.Redactor
+	redactor *redaction
 	access   *telemetry.AccessLog
 	security *telemetry.Stream
 	payload  *telemetry.Stream
@@ -28,12 +27,15 @@ type logs struct {
 	streams  map[string]*telemetry.Stream // all but traces, by name; read only
 }
 
-// openLogs opens the files, so that the start fails when one of them cannot be written.
-func openLogs(doc *conf.Document, version string, generation int, log *slog.Logger) (l *logs, err error) {
-	l = &logs{log: log, files: map[string]string{}, streams: map[string]*telemetry.Stream{}}
-	if l.redactor, err = newRedactor(doc); err != nil {
-		return nil, fmt.Errorf("%s: logs.redact: %w", doc.Pos("logs.redact"), err)
+// openLogs opens the files, so that the start fails when one of them cannot be written. r is the redaction of log, or
+// nil if that has none.
+func openLogs(doc *conf.Document, version string, generation int, log *slog.Logger, r *redaction) (l *logs, err error) {
+	if r == nil {
+		if r, err = newRedaction(doc); err != nil {
+			return nil, err
+		}
 	}
+	l = &logs{redactor: r, log: log, files: map[string]string{}, streams: map[string]*telemetry.Stream{}}
 	access := &doc.Logs.Access
 	security := &doc.Logs.Security
 	bodies := &doc.Logs.Payload
@@ -66,16 +68,6 @@ func openLogs(doc *conf.Document, version string, generation int, log *slog.Logg
 		return nil, err
 	}
 	return l, nil
-}
-
-var redactModes = map[string]redact.Mode{"mask": redact.Mask, "hash": redact.Hash, "drop": redact.Drop}
-
-func newRedactor(doc *conf.Document) (*redact.Redactor, error) {
-	c := &doc.Logs.Redact
-	return redact.New(redact.Options{
-		Mode: redactModes[c.Mode], HashKey: []byte(c.Key.Reveal()),
-		Fields: append(doc.SecretFields(), c.Fields...), Safe: c.Safe, Patterns: c.Patterns, Off: c.Off,
-	})
 }
 
 // flushTime bounds a reader's wait for the newest lines, so that a slow disk does not hide the older ones.

@@ -25,7 +25,7 @@ routes: [{path: /*, auth: none, respond: {status: 200}}]
 		t.Fatal(problems)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		l, err := openLogs(doc, "test", 1, slog.New(slog.DiscardHandler))
+		l, err := openLogs(doc, "test", 1, slog.New(slog.DiscardHandler), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

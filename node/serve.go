@@ -29,6 +29,8 @@ type Options struct {
 	Chain         *upgrade.Chain // the processes of this node; it learns why a start fails
 	StopWithStdin bool           // the end of standard input counts as SIGTERM
 
+	redactor *redaction // Run sets it, because its logger exists before the node
+
 	// dialUpstream replaces the network in simulated time. It may be nil.
 	dialUpstream func(ctx context.Context, network, address string) (net.Conn, error)
 }
@@ -45,10 +47,11 @@ func Run(ctx context.Context, doc *conf.Document, o Options) error {
 	}
 	level := new(slog.LevelVar)
 	level.Set(logLevel(doc.Logs.Level))
-	redactor, err := newRedactor(doc)
+	redactor, err := newRedaction(doc)
 	if err != nil {
 		return chain.Fail(err)
 	}
+	o.redactor = redactor
 	log := telemetry.NewLogger(telemetry.LogOptions{Level: level, Format: doc.Logs.Format, Redact: redactor}, os.Stderr)
 	slog.SetDefault(log) // so that libraries log in the same format
 	redis.SetLogger(redisLog{log})

@@ -13,7 +13,7 @@ import (
 )
 
 // openTraces opens the stream for spans. Without a collector, the stream writes nothing.
-func openTraces(doc *conf.Document, r *redact.Redactor, log *slog.Logger) (*telemetry.Stream, *trace.Tracer, error) {
+func openTraces(doc *conf.Document, r redact.Source, log *slog.Logger) (*telemetry.Stream, *trace.Tracer, error) {
 	o := telemetry.StreamOptions{Name: "traces", File: "off", MaxLine: trace.MaxLine, Buffer: 4 << 20, Logger: log}
 	c := traceCollector(doc, log)
 	if c != nil {

@@ -96,7 +96,7 @@ func (req *request) explain(h http.Header) {
 	}
 	j, rec := req.trace(), &req.record
 	log := req.gateway.deps.AccessLog
-	x := trace.Explain(rec, &j, log.Redactor())
+	x := trace.Explain(rec, &j, log.Redactor().Current())
 	x.Node = log.Node()
 	text, err := json.Marshal(struct {
 		Route   string `json:"route,omitempty"`

@@ -2,6 +2,7 @@ package telemetry
 
 import (
 	"bytes"
+	"cmp"
 	"net/http"
 
 	"sluice/telemetry/redact"
@@ -18,7 +19,7 @@ type AccessLog struct {
 
 	node       string
 	generation int
-	redact     *redact.Redactor
+	redact     redact.Source
 }
 
 type paddedEncoder struct {
@@ -28,12 +29,13 @@ type paddedEncoder struct {
 
 // NewAccessLog returns an access log that writes to s. node and generation are on every line, unless they are zero.
 // r removes secrets from paths, user agents and other texts; nil removes nothing.
-func NewAccessLog(s *Stream, node string, generation int, r *redact.Redactor) *AccessLog {
+func NewAccessLog(s *Stream, node string, generation int, r redact.Source) *AccessLog {
+	r = cmp.Or(r, redact.None)
 	a := &AccessLog{
 		Stream: s, encoders: make([]paddedEncoder, len(s.shards)), node: node, generation: generation, redact: r,
 	}
 	for i := range a.encoders {
-		a.encoders[i].encoder = newEncoder(node, generation, r)
+		a.encoders[i].encoder = newEncoder(node, generation, r.Current())
 	}
 	return a
 }
@@ -49,6 +51,7 @@ func (a *AccessLog) Write(r *Record) {
 	}
 	i, b := a.begin()
 	if b != nil {
+		a.encoders[i].use(a.redact.Current())
 		b = a.encoders[i].append(b, r)
 	}
 	a.end(i, b)
@@ -56,12 +59,12 @@ func (a *AccessLog) Write(r *Record) {
 
 // Line returns the line of r without writing it, for API responses about a single request.
 func (a *AccessLog) Line(r *Record) []byte {
-	e := newEncoder(a.node, a.generation, a.redact)
+	e := newEncoder(a.node, a.generation, a.redact.Current())
 	return bytes.TrimSuffix(e.append(nil, r), []byte{'\n'})
 }
 
 // Node returns the name of the node that is written on every line.
 func (a *AccessLog) Node() string { return a.node }
 
-// Redactor returns what removes secrets from the lines; nil when nothing does.
-func (a *AccessLog) Redactor() *redact.Redactor { return a.redact }
+// Redactor returns the source of what removes secrets from the lines.
+func (a *AccessLog) Redactor() redact.Source { return a.redact }

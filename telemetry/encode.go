@@ -61,11 +61,17 @@ func newEncoder(node string, generation int, r *redact.Redactor) encoder {
 	if generation != 0 {
 		tail = strconv.AppendInt(append(tail, `,"generation":`...), int64(generation), 10)
 	}
-	e := encoder{tail: append(tail, "}\n"...), dateSec: -1, redact: r}
-	if r != nil {
+	e := encoder{tail: append(tail, "}\n"...), dateSec: -1}
+	e.use(r)
+	return e
+}
+
+// use lets r redact the next lines. It drops the texts that another redactor has let pass.
+func (e *encoder) use(r *redact.Redactor) {
+	if r != e.redact {
+		e.redact = r
 		e.cache = make([]cachedText, numCachedTexts)
 	}
-	return e
 }
 
 // append appends the line of r, at most MaxLine bytes.

@@ -15,16 +15,16 @@ import (
 // LogOptions sets level and format of the operational log. The zero value logs Info and above, as text to a
 // terminal and as JSON elsewhere.
 type LogOptions struct {
-	Level  slog.Leveler     // a *slog.LevelVar lets a reload change it. Default: Info
-	Format string           // auto, text or json. Default: auto
-	Redact *redact.Redactor // Default: redact.Default
+	Level  slog.Leveler  // a *slog.LevelVar lets a reload change it. Default: Info
+	Format string        // auto, text or json. Default: auto
+	Redact redact.Source // Default: redact.Default
 }
 
 // NewLogger returns a logger that writes to w. It redacts attributes whose key names a credential, and
 // secrets within messages and texts, so that a mistake in a log call does not leak them. It never waits for standard
 // error: see [Stderr].
 func NewLogger(o LogOptions, w io.Writer) *slog.Logger {
-	h := &slog.HandlerOptions{Level: o.Level, ReplaceAttr: redactAttr(cmp.Or(o.Redact, redact.Default()))}
+	h := &slog.HandlerOptions{Level: o.Level, ReplaceAttr: redactAttr(cmp.Or[redact.Source](o.Redact, redact.Default()))}
 	auto := o.Format != "text" && o.Format != "json"
 	asText := o.Format == "text" || (auto && isTerminal(w))
 	if w == Stderr.to {
@@ -56,7 +56,7 @@ var identifierKeys = []string{KeyTenant, "operator", "client"}
 
 // redactAttr returns the function that slog calls for each attribute. Addresses, ids and numbers stay:
 // operators need them, and they belong to this system.
-func redactAttr(r *redact.Redactor) func([]string, slog.Attr) slog.Attr {
+func redactAttr(source redact.Source) func([]string, slog.Attr) slog.Attr {
 	return func(groups []string, a slog.Attr) slog.Attr {
 		kind := a.Value.Kind()
 		if kind != slog.KindString && kind != slog.KindAny {
@@ -80,6 +80,7 @@ func redactAttr(r *redact.Redactor) func([]string, slog.Attr) slog.Attr {
 		default:
 			return a
 		}
+		r := source.Current()
 		if slices.Contains(identifierKeys, a.Key) {
 			return slog.String(a.Key, r.SafeIdentifier(text))
 		}

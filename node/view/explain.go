@@ -63,7 +63,7 @@ func (x *Explainer) local(id string, at time.Time) *trace.Explanation {
 	if !ok {
 		return nil
 	}
-	e := trace.Explain(r, j, x.d.AccessLog.Redactor())
+	e := trace.Explain(r, j, x.d.AccessLog.Redactor().Current())
 	e.Node, e.Request = x.d.Config.Node.Name, x.d.AccessLog.Line(r)
 	e.Notes = append(e.Notes, x.d.Shadows.Explain(r)...) // not among the limits, which self-service shows
 	e.Notes = append(e.Notes, x.adminPathNotes(e.Request)...)

@@ -19,7 +19,7 @@ func NewHits(d *Deps) *Hits {
 	local := func(ctx context.Context, q *hits.Query) *hits.Report {
 		d.Shadows.CatchUp(ctx)
 		report := d.Hits.Report(*q)
-		redactor := d.AccessLog.Redactor()
+		redactor := d.AccessLog.Redactor().Current()
 		for i := range report.Items {
 			report.Items[i].Subject = redactor.SafeIdentifier(report.Items[i].Subject)
 		}

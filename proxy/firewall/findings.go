@@ -17,7 +17,7 @@ func (f *Firewall) accessRecord(action string, v *crs.Verdict) *telemetry.WAFRec
 	rec := &telemetry.WAFRecord{Action: action, Score: v.Score, Limit: v.Exceeded, LongText: v.LongText}
 	for _, found := range v.Findings {
 		rec.Rules = append(rec.Rules, found.Rule)
-		rec.Parts = append(rec.Parts, f.Redactor.SafeText(found.Part)) // even a name may be a secret
+		rec.Parts = append(rec.Parts, f.Redactor.Current().SafeText(found.Part)) // even a name may be a secret
 		rec.MaskedMatches = append(rec.MaskedMatches, found.Match)
 		f.Metrics.RuleHit(found.Rule)
 	}

@@ -1,6 +1,7 @@
 package firewall
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -16,8 +17,8 @@ import (
 // Options are what a firewall reports to.
 type Options struct {
 	Metrics     *telemetry.Metrics
-	SecurityLog *event.Log       // nil: none
-	Redactor    *redact.Redactor // nil: nothing is redacted
+	SecurityLog *event.Log    // nil: none
+	Redactor    redact.Source // nil: nothing is redacted
 	Log         *slog.Logger
 	Early       *EarlyRuleSet // optional
 }
@@ -33,7 +34,10 @@ type Firewall struct {
 }
 
 // New returns a firewall.
-func New(o Options) *Firewall { return &Firewall{Options: o} }
+func New(o Options) *Firewall {
+	o.Redactor = cmp.Or(o.Redactor, redact.None)
+	return &Firewall{Options: o}
+}
 
 var errOverload = errors.New("requests pass without inspection, because the engine is too busy or takes too long, " +
 	"or memory is short: see waf.engine and node.request_memory")

@@ -106,7 +106,7 @@ func (f *Firewall) Replay(rules *Rules, id string, at time.Time, inUse func(rout
 	x.LongText = past.longText
 	for i := range x.Findings {
 		found := &x.Findings[i]
-		found.Part = f.Redactor.SafeText(found.Part)
+		found.Part = f.Redactor.Current().SafeText(found.Part)
 		found.Text = f.redactedText(found)
 	}
 	for i := range rules.routes {
@@ -125,12 +125,13 @@ func (f *Firewall) Replay(rules *Rules, id string, at time.Time, inUse func(rout
 
 // redactedText returns the text that a rule matched, redacted as in the payload log.
 func (f *Firewall) redactedText(found *crs.Finding) string {
-	if f.Redactor == nil {
+	redactor := f.Redactor.Current()
+	if redactor == nil {
 		return found.Text
 	}
 	name := found.Argument[strings.LastIndexAny(found.Argument, ".:")+1:]
 	if strings.HasPrefix(found.Argument, "REQUEST_COOKIES") {
 		name = "Cookie"
 	}
-	return string(f.Redactor.Header(nil, name, []byte(found.Text)))
+	return string(redactor.Header(nil, name, []byte(found.Text)))
 }

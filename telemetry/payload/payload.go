@@ -60,7 +60,7 @@ func (r *Rule) wants(route, tenant string, now time.Time) bool {
 // Options of a [Recorder]. Writer and Redact are required.
 type Options struct {
 	Writer  telemetry.Writer
-	Redact  *redact.Redactor
+	Redact  redact.Source
 	MaxBody int // maximum length of each body after redaction, in bytes. Default: 16 KiB
 }
 
@@ -155,7 +155,8 @@ type Capture struct {
 
 type body struct {
 	s       *redact.Stream
-	encoded string // the Content-Encoding, when the body cannot be read because of it
+	by      *redact.Redactor // of s
+	encoded string           // the Content-Encoding, when the body cannot be read because of it
 	whole   bool
 }
 
@@ -180,7 +181,8 @@ func (c *Capture) feed(b *body, h http.Header, p []byte) {
 		if e := h.Get("Content-Encoding"); e != "" && !strings.EqualFold(e, "identity") {
 			b.encoded, kind = e, "application/octet-stream"
 		}
-		b.s = c.r.o.Redact.Stream(kind, c.r.o.MaxBody)
+		b.by = c.r.o.Redact.Current()
+		b.s = b.by.Stream(kind, c.r.o.MaxBody)
 	}
 	b.s.Write(p) // it never fails
 }
@@ -202,7 +204,7 @@ func (c *Capture) End(rec *telemetry.Record, query string, request, response htt
 }
 
 func (c *Capture) line(rule string, rec *telemetry.Record, query string, request, response http.Header) []byte {
-	red := c.r.o.Redact
+	red := c.r.o.Redact.Current()
 	b := append(make([]byte, 0, 4<<10), `{"time":"`...)
 	b = append(telemetry.AppendTime(b, rec.Time), '"')
 	field := func(name, value string, limit int) { b = telemetry.AppendMember(b, name, value, limit) }
@@ -217,13 +219,13 @@ func (c *Capture) line(rule string, rec *telemetry.Record, query string, request
 	field("host", red.ShortText(rec.Host), 255)
 	field("path", red.ShortPath(rec.Path), 1024)
 	field("query", red.ShortQuery(query), 1024)
-	b = c.appendSide(b, "request", request, &c.request)
-	b = c.appendSide(b, "response", response, &c.response)
+	b = c.appendSide(b, red, "request", request, &c.request)
+	b = c.appendSide(b, red, "response", response, &c.response)
 	return append(b, '}')
 }
 
 // appendSide appends the headers and the body of the request or of the response.
-func (c *Capture) appendSide(b []byte, what string, h http.Header, body *body) []byte {
+func (c *Capture) appendSide(b []byte, red *redact.Redactor, what string, h http.Header, body *body) []byte {
 	b = append(append(append(b, `,"`...), what...), `_headers":{`...)
 	start := len(b)
 	for _, name := range slices.Sorted(maps.Keys(h)) {
@@ -233,8 +235,8 @@ func (c *Capture) appendSide(b []byte, what string, h http.Header, body *body) [
 		if len(b) > start {
 			b = append(b, ',')
 		}
-		value := c.r.o.Redact.ShortHeader(name, strings.Join(h[name], ", "))
-		b = telemetry.AppendText(append(b, '"'), c.r.o.Redact.ShortHeader("", name), 128)
+		value := red.ShortHeader(name, strings.Join(h[name], ", "))
+		b = telemetry.AppendText(append(b, '"'), red.ShortHeader("", name), 128)
 		b = append(telemetry.AppendText(append(b, `":"`...), value, 1024), '"')
 	}
 	b = append(b, '}')
@@ -242,9 +244,13 @@ func (c *Capture) appendSide(b []byte, what string, h http.Header, body *body) [
 		return b
 	}
 	text, size, all := body.s.Finish(body.whole)
+	if body.by != red { // the rules have changed while the body passed, so it may show what they now remove
+		text = nil
+		all = false
+	}
 	member := func(suffix string) []byte { return append(append(append(b, `,"`...), what...), suffix...) }
 	if body.encoded != "" {
-		encoding := c.r.o.Redact.ShortHeader("", body.encoded)
+		encoding := red.ShortHeader("", body.encoded)
 		b = append(telemetry.AppendText(member(`_encoding":"`), encoding, 64), '"')
 	}
 	b = append(telemetry.AppendText(member(`_body":"`), string(text), c.r.o.MaxBody), '"')

@@ -155,3 +155,24 @@ func BenchmarkBeginWithoutRules(b *testing.B) {
 		r.Begin("items", "acme", now)
 	}
 }
+
+func TestABodyThatBeganUnderOtherRulesIsLeftOut(t *testing.T) {
+	var l lines
+	var rules redact.Switch
+	rules.Use(redact.Default())
+	r := New(Options{Writer: &l, Redact: &rules})
+	r.Use([]Rule{{Name: "all", Sample: 1, Until: time.Now().Add(time.Hour)}})
+	c := r.Begin("items", "acme", time.Now())
+	h := http.Header{"Content-Type": {"application/json"}, "Finding": {"measles"}}
+	c.Request(h, []byte(`{"finding":"measles"}`))
+	c.RequestEnded()
+	stricter, err := redact.New(redact.Options{Fields: []string{"finding"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	rules.Use(stricter)
+	c.End(record(200), "finding=measles", h, nil)
+	if got := string(l[0]); strings.Contains(got, "measles") || !strings.Contains(got, `"request_cut":true`) {
+		t.Errorf("got %s, want a cut body and no finding", got)
+	}
+}

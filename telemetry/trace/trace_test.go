@@ -161,7 +161,7 @@ func TestSampling(t *testing.T) {
 	if nobody.Begin(&c, false) {
 		t.Error("no tracer, and yet sampled")
 	}
-	tr := NewTracer(new(lines), nil)
+	tr := NewTracer(new(lines), redact.None)
 	for _, ratio := range []float64{0, .25, 1} {
 		tr.Sample(ratio)
 		sampled := 0

@@ -26,13 +26,13 @@ const MaxLine = 32 << 10
 // 5xx is always written; if it was not sampled from the start, it has no spans of stages.
 type Tracer struct {
 	out       telemetry.Writer
-	redact    *redact.Redactor
+	redact    redact.Source
 	threshold atomic.Uint64 // a trace is sampled when the low half of its id is below this
 	lines     sync.Pool
 }
 
 // NewTracer returns a tracer that samples no new trace yet.
-func NewTracer(to telemetry.Writer, r *redact.Redactor) *Tracer {
+func NewTracer(to telemetry.Writer, r redact.Source) *Tracer {
 	newBuffer := func() any { return new(make([]byte, 0, 8<<10)) }
 	return &Tracer{out: to, redact: r, lines: sync.Pool{New: newBuffer}}
 }
@@ -70,7 +70,7 @@ func (t *Tracer) End(r *telemetry.Record, j *Request, sampled bool, parent telem
 		return
 	}
 	buf := t.lines.Get().(*[]byte)
-	e := spans{b: (*buf)[:0], trace: r.TraceID, red: t.redact}
+	e := spans{b: (*buf)[:0], trace: r.TraceID, red: t.redact.Current()}
 	e.server(r, j, parent)
 	begin := time.Duration(0)
 	for i, end := range j.Marks {

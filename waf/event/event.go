@@ -67,7 +67,7 @@ type Writer interface {
 // Log writes events. It is safe for concurrent use. A nil Log writes nothing.
 type Log struct {
 	to     Writer
-	redact *redact.Redactor
+	redact redact.Source
 
 	mu      sync.Mutex
 	counts  map[[3]string]uint64 // guarded by mu; by kind, action and tenant
@@ -75,7 +75,7 @@ type Log struct {
 }
 
 // New returns a log that writes to w.
-func New(w Writer, r *redact.Redactor) *Log {
+func New(w Writer, r redact.Source) *Log {
 	return &Log{to: w, redact: r, counts: make(map[[3]string]uint64)}
 }
 
@@ -95,20 +95,20 @@ func (l *Log) Write(e *Event) {
 	}
 	l.count(e)
 	line := buffers.Get().(*[telemetry.MaxLine]byte)
-	l.to.Write(l.append(line[:0], e, l.redact.ShortText(e.Target)))
+	l.to.Write(l.append(line[:0], e, l.redact.Current().ShortText(e.Target)))
 	buffers.Put(line)
 }
 
 // WriteAudit writes an operator's action. No metric counts it, because people alert on the sum of all events.
 func (l *Log) WriteAudit(e Event) {
 	e.Kind = Audit
-	e.Reason = l.redact.SafeText(e.Reason)
-	e.Details = l.redact.SafeIdentifier(e.Details)
+	e.Reason = l.redact.Current().SafeText(e.Reason)
+	e.Details = l.redact.Current().SafeIdentifier(e.Details)
 	if e.Status >= http.StatusBadRequest { // its target is unchecked text, and any viewer could fill the reserve
-		l.to.Write(l.append(nil, &e, l.redact.ShortText(e.Target)))
+		l.to.Write(l.append(nil, &e, l.redact.Current().ShortText(e.Target)))
 		return
 	}
-	l.to.WritePriority(l.append(nil, &e, l.redact.SafeIdentifier(e.Target)))
+	l.to.WritePriority(l.append(nil, &e, l.redact.Current().SafeIdentifier(e.Target)))
 }
 
 func (l *Log) count(e *Event) {
@@ -167,7 +167,7 @@ func (l *Log) append(b []byte, e *Event, safeTarget string) []byte {
 		b = strconv.AppendFloat(append(b, `,"limit":`...), e.Limit, 'f', 0, 64)
 	}
 	b = telemetry.AppendMember(b, "method", e.Method, maxWord)
-	b = telemetry.AppendMember(b, "path", l.redact.ShortPath(e.Path), maxText)
-	b = telemetry.AppendMember(b, "user_agent", l.redact.ShortText(e.Agent), 2*maxWord)
+	b = telemetry.AppendMember(b, "path", l.redact.Current().ShortPath(e.Path), maxText)
+	b = telemetry.AppendMember(b, "user_agent", l.redact.Current().ShortText(e.Agent), 2*maxWord)
 	return append(b, '}')
 }
