@@ -122,10 +122,22 @@ func (r *Route) WrittenLimitCost() *Cost {
 	switch {
 	case r.Limit != nil && r.Limit.Cost != nil:
 		return r.Limit.Cost
+	case r.limitsFreeRequests():
+		return &Cost{Each: 1}
 	case r.Limit != nil && r.Limit.Budget != 0:
 		return &r.Cost
 	}
 	return r.QuotaCost()
+}
+
+// limitsFreeRequests reports whether the route has a limit, and no cost that this limit could count.
+func (r *Route) limitsFreeRequests() bool {
+	return r.Limit != nil && r.Cost.Each == 0 && r.Cost.From == "" && !r.MCP.hasCosts()
+}
+
+// LimitHasOwnCost reports whether the route's limit ignores the cost of the route and of its MCP messages.
+func (r *Route) LimitHasOwnCost() bool {
+	return r.limitsFreeRequests() || (r.Limit != nil && r.Limit.Cost != nil)
 }
 
 // QuotaCost returns what a request takes from the limits of requests, such as the tenant's quota.

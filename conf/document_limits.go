@@ -50,7 +50,7 @@ type RouteLimit struct {
 	Tiers map[string]Amount `yaml:"tiers" json:",omitempty"`
 
 	// Cost of a request for this limit only: a number, or a mapping that reads the cost from the response. Absent: the
-	// route's cost.
+	// route's cost, or 1 on a free route.
 	Cost *Cost `yaml:"cost" json:",omitempty"`
 
 	// shadow rejects nothing, and reports whom the limit would have rejected. The limits of MCP messages cannot have it.
@@ -86,9 +86,9 @@ type Limits struct {
 	Address *Limit `yaml:"address"`
 
 	// The nodes of a cluster add up their counts of anonymous callers, and of limits by address, header, cookie or
-	// query parameter. No request waits for that, so a client can briefly exceed a limit. Otherwise each node counts
-	// alone.
-	ShareAddresses bool `yaml:"share_addresses"`
+	// query parameter. No request waits for that, so a client can briefly exceed a limit. With false, each node
+	// counts alone.
+	ShareAddresses bool `yaml:"share_addresses" default:"true"`
 
 	// enforce rejects requests above a limit; shadow only counts them.
 	Mode string `yaml:"mode" enum:"enforce|shadow" default:"enforce"`

@@ -30,23 +30,24 @@ func TestCommonGuessesGetTheirOwnHint(t *testing.T) {
 	}
 }
 
-func TestALimitThatCostZeroTurnsOffIsNamed(t *testing.T) {
-	for settings, want := range map[string]string{
-		"limit: {requests: 5}":                               "counts nothing",
-		"limit: {requests: 5, concurrent: 2}":                "limits only concurrent requests",
-		"limit: {requests: 5, cost: 1}":                      "",
-		"limit: {requests: 5}, mcp: {tools: {a: {cost: 1}}}": "",
-		"limit: none": "",
+func TestTheLimitOfAFreeRouteCountsRequests(t *testing.T) {
+	for settings, want := range map[string]int64{
+		"limit: {requests: 5}":                               1,
+		"limit: {requests: 5, concurrent: 2}":                1,
+		"limit: {requests: 5, mode: shadow}":                 1,
+		"limit: {requests: 5, cost: 2}":                      2,
+		"limit: {requests: 5, cost: 0}":                      0,
+		"limit: {requests: 5}, mcp: {tools: {a: {}}}":        1,
+		"limit: {requests: 5}, mcp: {tools: {a: {cost: 1}}}": 0,
+		"limit: none": 0,
 	} {
 		d, problems := Parse("sluice.yaml", []byte(fileWithRoutes("/a, cost: 0, "+settings)), nil)
-		got := ""
-		for _, p := range problems {
-			if p.Advisory && p.Path == "routes[0].limit" {
-				got = p.Message
-			}
+		if d == nil {
+			t.Fatalf("%s: %v", settings, problems)
 		}
-		if d == nil || (got == "") != (want == "") || !strings.Contains(got, want) {
-			t.Errorf("%s: got %v, want %q", settings, problems, want)
+		rt := &d.Routes[0]
+		if got := rt.WrittenLimitCost().Each; got != want || rt.QuotaCost().Each != 0 {
+			t.Errorf("%s: the limit counts %d and the quota %d, want %d and 0", settings, got, rt.QuotaCost().Each, want)
 		}
 	}
 }

@@ -217,7 +217,7 @@ func (d *decoder) boolean(s scalarText, v reflect.Value, path string) {
 const (
 	largeLimitHint = "for no limit in practice, write {requests: 1000000000, per: 1m}"
 	freeRouteHint  = "for a health check, write `limit: none, cost: 0`: a cost of 0 exempts a route from the rate " +
-		"limits of tiers and anonymous callers, and from its own limit, too"
+		"limits of tiers and anonymous callers"
 )
 
 // unlimitedHint says how to do without the limit at path. A route's own limit only adds to the others.

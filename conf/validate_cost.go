@@ -14,7 +14,6 @@ func (v *validator) costs(path string, rt *Route, tiers []string) {
 	if v.cost(path+".cost", &rt.Cost, rt) {
 		v.quotaUnit(path+".cost", rt)
 	}
-	writesCost := v.given(path+".cost") && !v.broken(path+".cost")
 	l := rt.Limit
 	path += ".limit"
 	if l == nil || v.broken(path) {
@@ -37,9 +36,6 @@ func (v *validator) costs(path string, rt *Route, tiers []string) {
 	}
 	v.shadowLimit(path, rt.ShadowLimit())
 	c := rt.WrittenLimitCost()
-	if c.Each == 0 && c.From == "" {
-		v.idleLimit(path, rt, writesCost)
-	}
 	switch {
 	case v.given(path + ".budget"):
 		v.budget(path+".budget", l.Budget, c)
@@ -49,20 +45,6 @@ func (v *validator) costs(path string, rt *Route, tiers []string) {
 	for at, tier := range members(path+".tiers", l.Tiers) {
 		v.reference(at, tier, "tier", tiers)
 		v.budget(at, l.Tiers[tier], c)
-	}
-}
-
-// idleLimit warns of a route's limit from which a request takes nothing.
-func (v *validator) idleLimit(path string, rt *Route, writesCost bool) {
-	const hint = "write cost: 1 in the limit"
-	switch l := rt.Limit; {
-	case rt.respondsItself() && l.Requests > 0:
-		v.advisef(path, hint, "counts nothing, because redirects and fixed responses cost 0")
-	case !writesCost || l.Cost != nil || rt.MCP.hasCosts():
-	case l.Concurrent > 0:
-		v.advisef(path, hint, "limits only concurrent requests and not their rate, because the route has cost: 0")
-	default:
-		v.advisef(path, hint+", or write limit: none", "counts nothing, because the route has cost: 0")
 	}
 }
 

@@ -19,7 +19,8 @@ func (v *validator) limits() {
 			"such as the output of: openssl rand -base64 24; or a cluster section",
 			"nodes that share Redis without a cluster have no common key to count under")
 	}
-	if l.ShareAddresses && v.doc.Redis != nil && v.doc.Cluster == nil {
+	asksToShare := l.ShareAddresses && v.given("limits.share_addresses")
+	if asksToShare && v.doc.Redis != nil && v.doc.Cluster == nil {
 		v.advisef("limits.share_addresses", "add a cluster section, or remove this setting",
 			"nodes that share only Redis still count addresses separately")
 	}

@@ -17,3 +17,14 @@ func TestSharingAddressesThroughRedisAloneGetsAdvice(t *testing.T) {
 		}
 	}
 }
+
+func TestAddressesAreSharedByDefaultWithoutAdvice(t *testing.T) {
+	const text = `
+routes: [{path: /, respond: ok}]
+limits: {key: 0123456789abcdef}
+redis: {addresses: ["127.0.0.1:6379"]}`
+	d, problems := Parse("f", []byte(text), nil)
+	if len(problems) > 0 || !d.Limits.ShareAddresses {
+		t.Errorf("got %v, want shared addresses and no problem", problems)
+	}
+}

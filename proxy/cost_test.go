@@ -18,3 +18,28 @@ func TestTheLogHasWhatARequestCosts(t *testing.T) {
 		}
 	}
 }
+
+func TestAFreeRouteHasItsOwnLimitAndUsesNoQuota(t *testing.T) {
+	g := newFixture(t, http.HandlerFunc(seen), `
+limits: {anonymous: {requests: 1, per: 1h}}
+routes:
+  - {path: /login, service: app, auth: none, cost: 0, limit: {requests: 2, per: 1h, by: address}}
+  - {path: /fixed, respond: ok, limit: {requests: 2, per: 1h, by: address}}
+  - {path: /paid, service: app, auth: none}
+`)
+	for _, path := range []string{"/login", "/fixed"} {
+		for i, want := range []int{200, 200, 429} {
+			if got := g.get(path).StatusCode; got != want {
+				t.Errorf("request %d to %s gets %d, want %d", i, path, got, want)
+			}
+		}
+	}
+	for _, line := range g.lines() {
+		if line["cost"] != nil {
+			t.Errorf("%v costs %v, want nothing", line["path"], line["cost"])
+		}
+	}
+	if got := g.get("/paid").StatusCode; got != http.StatusOK {
+		t.Errorf("the first request that uses the quota gets %d", got)
+	}
+}

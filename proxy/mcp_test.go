@@ -552,3 +552,19 @@ func TestMCPClientsCanReadARejectionOfTheFirewall(t *testing.T) {
 	a.post("/mcp", strings.Replace(attack, "search", "invented", 1), 200)
 	hasText(t, a.billed(), "tools/call * 1/1/0 0")
 }
+
+func TestTheLimitOfAFreeMCPRouteCountsCallsUnlessToolsHaveCosts(t *testing.T) {
+	for tools, want := range map[string]int{"{}": 429, "{export: {cost: 1}}": 200} {
+		g := newFixture(t, newToolServer("a"), `routes:
+  - {path: /mcp, service: app, auth: none, cost: 0, limit: {requests: 1, by: address}, mcp: {tools: `+tools+"}}\n")
+		got := 0
+		for range 2 {
+			call := strings.NewReader(toolCall("search"))
+			got = g.do(http.MethodPost, "/mcp", call, "Content-Type: application/json").StatusCode
+			testkit.Await(t, "the request has ended", func() bool { return g.serving.Load() == 0 })
+		}
+		if got != want {
+			t.Errorf("with the tools %s, the second call gets %d, want %d", tools, got, want)
+		}
+	}
+}

@@ -527,7 +527,7 @@ func TestANodeThatWasAwayBringsNothingBack(t *testing.T) {
 		repair(t, restarted, leaves)
 		for _, s := range []*Store{restarted, leaves} {
 			if got := s.List("ban"); len(got) != 1 || got[0].Key != "kept" || s.Root() != stays.Root() {
-				t.Errorf("after %v, node %d has %v and the root %x, want %x", away, s.o.Node, got, s.Root(), stays.Root())
+				t.Errorf("after %v, node %d has %v and root %x, want %x", away, s.o.Node, got, s.Root(), stays.Root())
 			}
 		}
 	}

@@ -61,7 +61,6 @@ tiers:
 limits:
   default_tier: standard
   anonymous: {requests: 1000, per: 1h}      # callers without a tenant, by address
-  share_addresses: true                     # an address has one count over all nodes
 services:
   echo:
     upstreams: ["{{.Upstream}}"]

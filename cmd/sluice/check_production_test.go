@@ -132,7 +132,7 @@ func TestCheckProductionNoticesEachPartOfTheExample(t *testing.T) {
 		{"admin", "token", "admin", 1},
 		{"node", "drain_delay", "node", 1},
 		{"node", "data_dir", "node", 1},
-		{"cluster", "", "cluster limits.share_addresses", 1}, // the gap, and the advice that sharing needs it
+		{"cluster", "", "cluster", 1},
 		{"cluster", "nodes", "cluster", 1},
 		{"store", "", "store", 1},
 		{"redis", "", "redis", 0},
@@ -145,7 +145,6 @@ func TestCheckProductionNoticesEachPartOfTheExample(t *testing.T) {
 		{"waf", "detector", "waf", 0},
 		{"listeners[0]", "min_rate", "listeners[0]", 0},
 		{"auth", "super_admin_permission", "auth", 0},
-		{"limits", "share_addresses", "limits", 0},
 		{"cors", "", "cors", 0},
 		{"services.items", "capacity", "services.items", 0},
 		{"services.items", "openapi", "services.items", 0},
@@ -196,7 +195,6 @@ func TestCheckProductionNamesOnlyWhatIsNotDecided(t *testing.T) {
 	result, _ := checkProduction(t, mapping(t, `
 listeners: [{address: ":8080", timeout: {body: 1m}}]
 waf: {detector: {mode: observe}}
-limits: {share_addresses: false}
 services:
   items.v2: &items {upstreams: ["http://127.0.0.1:8000"], openapi: {url: auto, validate: report}}
   queued: {<<: *items, capacity: 40}
@@ -237,19 +235,6 @@ func TestAdviceOnMCPDoesNotFailTheCheckForProduction(t *testing.T) {
 auth: {issuers: [{issuer: "https://id.example/", audience: api}]}
 services: {tools: {upstreams: ["http://127.0.0.1:8000"]}}
 routes: [{path: /mcp, service: tools, mcp: {tools: {"delete_*": {require: [items:delete]}}}}]`)
-	before, _ := checkProduction(t, file)
-	addLines(t, file, before)
-	if after, code := checkProduction(t, file); code != 0 || len(after.Problems) != 1 {
-		t.Errorf("exit code %d and %+v, want 0 and one warning", code, after)
-	}
-}
-
-// 0.5.0 found such a file ready.
-func TestALimitThatCountsNothingDoesNotFailTheCheckForProduction(t *testing.T) {
-	file := mapping(t, `
-auth: {issuers: [{issuer: "https://id.example/", audience: api}]}
-services: {app: {upstreams: ["http://127.0.0.1:8000"]}}
-routes: [{path: /*, service: app}, {path: /robots.txt, respond: {status: 204}, limit: {requests: 100}}]`)
 	before, _ := checkProduction(t, file)
 	addLines(t, file, before)
 	if after, code := checkProduction(t, file); code != 0 || len(after.Problems) != 1 {

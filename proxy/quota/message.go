@@ -22,10 +22,10 @@ type Message struct {
 func (l *Limits) CompileMessage(rt *Route, r *conf.Route, m Message) (*Route, error) {
 	out := *rt
 	out.cost = price{tokens: m.Cost}
-	if written := r.EnforcedLimit(); written == nil || written.Cost == nil {
+	if r.EnforcedLimit() == nil || !r.LimitHasOwnCost() {
 		out.limitCost = out.cost
 	}
-	if written := r.ShadowLimit(); written != nil && written.Cost == nil {
+	if r.ShadowLimit() != nil && !r.LimitHasOwnCost() {
 		out.shadowCost = out.cost
 	}
 	out.unlimited, out.unbilled = m.Free, m.Free

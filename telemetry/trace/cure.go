@@ -96,7 +96,7 @@ func (r *rejection) anonymousCures() []string {
 		// On the route itself, cost: 0 would also free its other paths and methods, and the requests of tenants.
 		ownRoute := "if the request is for a file of your front end, copy the route " + r.Route +
 			" for that file or its folder, such as /assets/* but never /*, and give the copy " +
-			"{methods: [GET, HEAD], max_body: 1B, cost: 0, limit: {requests: 600, per: 1m, by: address, cost: 1}}"
+			"{methods: [GET, HEAD], max_body: 1B, cost: 0, limit: {requests: 600, per: 1m, by: address}}"
 		return []string{ownRoute, raise}
 	case http.MethodPost:
 		// With a body, cost: 0 is safe only with precautions that are too long for a note.

@@ -29,7 +29,7 @@ func TestAddressesAreSharedWithTheLastRelease(t *testing.T) {
 		Nodes: 3, Config: sharedAddressesConfig, Vars: map[string]any{"Limits": ""},
 	})
 	first, second, released := c.Nodes[0], c.Nodes[1], c.Nodes[2]
-	first.Vars["Limits"] = "share_addresses: true"
+	second.Vars["Limits"] = "share_addresses: false"
 	released.Vars["Limits"] = "share_addresses: true"
 	released.Command.Path = testkit.Released(t, testkit.LastRelease)
 	c.StartTogether()
@@ -53,12 +53,12 @@ func TestAddressesAreSharedWithTheLastRelease(t *testing.T) {
 		testkit.Await(t, metric, func() bool { return gateways.Metric(t, g, metric) == 1 })
 	}
 
-	// The second node counts alone until its file has the setting, too.
+	// The second node counts alone until its file has the default, too.
 	get(first, "/open").Want(http.StatusOK)
 	awaitRemaining(released, "99")
 	awaitOne(second, `sluice_limit_address_counts_dropped_total{reason="off"}`)
 	awaitRemaining(second, "100")
-	second.WriteConfig(t, sharedAddressesConfig, map[string]any{"Limits": "share_addresses: true"})
+	second.WriteConfig(t, sharedAddressesConfig, map[string]any{"Limits": ""})
 	if out, code := cli.Combined(t, "reload", "-c", second.Config); code != 0 {
 		t.Fatalf("reload: exit %d: %s", code, out)
 	}
