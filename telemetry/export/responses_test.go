@@ -79,17 +79,20 @@ func TestElasticsearchKeepsWhatOnlyTheIndexOrTheUserLacks(t *testing.T) {
 	}
 }
 
-// The four statuses are those of "Retryable Response Codes" in the OTLP specification.
-func TestOTLPTriesOnlyFourStatusesAgain(t *testing.T) {
+// Spans have the "Retryable Response Codes" of the OTLP specification. Logs also outlast a wrong token or URL.
+func TestOTLPTriesOnlySomeStatusesAgain(t *testing.T) {
 	status := 0
 	r := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Retry-After", "7")
 		w.WriteHeader(status)
 	}))
 	defer r.Close()
-	for _, p := range []Protocol{NewOTLP(HTTPOptions{URL: r.URL}), NewOTLPTraces(HTTPOptions{URL: r.URL})} {
+	for p, retried := range map[Protocol][]int{
+		NewOTLP(HTTPOptions{URL: r.URL}):       {401, 403, 404, 429, 502, 503, 504},
+		NewOTLPTraces(HTTPOptions{URL: r.URL}): {429, 502, 503, 504},
+	} {
 		for status = range 600 {
-			again := slices.Contains([]int{429, 502, 503, 504}, status)
+			again := slices.Contains(retried, status)
 			if status < 400 {
 				continue
 			}
@@ -241,21 +244,5 @@ func TestOnlyThreeStatusesSayThatALineIsInvalid(t *testing.T) {
 		case !refuses && (got.Refused != 0 || countLines(got.Retry) != 4):
 			t.Errorf("%d: %+v, want all lines tried again", status, got)
 		}
-	}
-}
-
-func TestAWrongTokenOrURLOfOTLPDelaysLogsAndDropsSpans(t *testing.T) {
-	for _, status := range []int{401, 403, 404} {
-		r := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
-		o := HTTPOptions{URL: r.URL}
-		got, ok := errors.AsType[*Undelivered](NewOTLP(o).Deliver(t.Context(), someLines(0, 4)))
-		if !ok || got.Refused != 0 || countLines(got.Retry) != 4 {
-			t.Errorf("%d: %+v, want all lines tried again", status, got)
-		}
-		got, ok = errors.AsType[*Undelivered](NewOTLPTraces(o).Deliver(t.Context(), []byte(`{"name":"GET /"}`+"\n")))
-		if !ok || got.Refused != 1 || len(got.Retry) != 0 {
-			t.Errorf("%d: %+v, want the span dropped", status, got)
-		}
-		r.Close()
 	}
 }
