@@ -556,7 +556,8 @@ func TestMCPClientsCanReadARejectionOfTheFirewall(t *testing.T) {
 func TestTheLimitOfAFreeMCPRouteCountsCallsUnlessToolsHaveCosts(t *testing.T) {
 	for tools, want := range map[string]int{"{}": 429, "{export: {cost: 1}}": 200} {
 		g := newFixture(t, newToolServer("a"), `routes:
-  - {path: /mcp, service: app, auth: none, cost: 0, limit: {requests: 1, by: address}, mcp: {tools: `+tools+"}}\n")
+  - {path: /mcp, service: app, auth: none, cost: 0, limit: {requests: 1, by: address},
+     mcp: {rejections: status, tools: `+tools+"}}\n")
 		got := 0
 		for range 2 {
 			call := strings.NewReader(toolCall("search"))
