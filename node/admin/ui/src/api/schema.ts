@@ -5290,11 +5290,13 @@ export interface paths {
         post?: never;
         /**
          * Delete all settings of a tenant, and its API keys
-         * @description It also deletes domains and credits. A suspension stays until it is resumed. Later usage is not billed to the tenant's billing id.
+         * @description It also deletes domains and credits. A suspension stays until it is resumed. Later usage is not billed to the tenant's billing id. A tenant that has sent a JWT within a day gets 409 unless it is suspended.
          */
         delete: {
             parameters: {
                 query?: {
+                    /** @description true: also delete a tenant that has sent a JWT within a day and is not suspended. Its JWTs are still accepted. */
+                    force?: boolean;
                     /** @description true: the tenant in the call is a name. Exactly one tenant must have it. */
                     by_name?: components["parameters"]["byName"];
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
@@ -6056,6 +6058,8 @@ export interface paths {
                 query?: {
                     /** @description true: only check the settings. */
                     dry_run?: boolean;
+                    /** @description true: also delete a tenant that has sent a JWT within a day and is not suspended. Its JWTs are still accepted. */
+                    force?: boolean;
                     /** @description Reason for the audit log. A reason in the body of a POST has priority. */
                     reason?: components["parameters"]["reason"];
                 };
