@@ -77,6 +77,9 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, path string, f field) bool
 			d.networks(item, text, v, path, f)
 		} else if d.countItems(item, text, path, !freeText(element)) {
 			for _, part := range splitList(text, !freeText(element)) {
+				if e.replaced != "" {
+					d.replaced[indexPath(path, v.Len())] = e.replaced
+				}
 				add(d.part(item, part, e.fromFile))
 			}
 		}

@@ -34,7 +34,7 @@ lacks, each with the lines to add. It then exits with 1 if one is missing, or if
 Optional settings, such as max_body and the detector, are listed but do not count. Nor do some
 warnings, such as that of an unprotected route with a host. The production guide lists them.`,
 		Example: `  sluice check /etc/sluice/sluice.yaml
-  sluice check --production
+  sluice check --production --env-file environment
   sluice check --without-secrets -o json sluice.yaml
   sluice check --print-tests >> sluice.yaml
   sluice check --schema > sluice.schema.json`,
@@ -51,6 +51,7 @@ warnings, such as that of an unprotected route with a host. The production guide
 	f := cmd.Flags()
 	withoutSecrets := f.Bool("without-secrets", false, "for CI: check all that does not need a missing secret")
 	production := f.Bool("production", false, "also list what is missing for production, with the lines to add")
+	envFile := f.String("env-file", "", "take the variables only from this `file`, as the systemd unit does")
 	domains := f.Int("domains", 0, "say how long the certificates for so many domains of tenants take")
 	schema := f.Bool("schema", false, "print the JSON Schema of the configuration, for editors")
 	printTests := f.Bool("print-tests", false, "print tests for what each route does now, to add to the file")
@@ -62,12 +63,18 @@ warnings, such as that of an unprotected route with a host. The production guide
 		if len(args) == 1 {
 			path = args[0]
 		}
+		path = FindConfig(path)
+		if cmd.Flags().Changed("env-file") {
+			if err := useEnvironmentFile(*envFile, cmd.ErrOrStderr()); err != nil {
+				return err
+			}
+		}
 		if *printTests {
 			return c.printTests(cmd.OutOrStdout(), path)
 		}
-		result := check(FindConfig(path), *withoutSecrets, c.Compile)
+		result := check(path, *withoutSecrets, c.Compile)
 		if *production && result.OK {
-			result.Problems = append(result.Problems, result.doc.DefaultIssuers()...)
+			result.Problems = slices.Concat(result.Problems, result.doc.DefaultIssuers(), result.doc.DefaultUpstreams())
 		}
 		if err := result.print(out.Text(cmd), *domains); err != nil {
 			return err
@@ -92,7 +99,7 @@ func (c Commands) printTests(w io.Writer, path string) error {
 		return err
 	}
 	if out, ok := w.(*os.File); ok {
-		_, sources, _, _ := conf.LoadWithoutSecrets(FindConfig(path))
+		_, sources, _, _ := conf.LoadWithoutSecrets(path)
 		target, _ := out.Stat() // without a result, no file is the same
 		for _, name := range sources.Files() {
 			source, _ := os.Stat(name)

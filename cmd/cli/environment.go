@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -35,8 +37,40 @@ func addServiceVariables(config string) {
 	}
 	for name, value := range parseEnvironment(string(text)) {
 		if _, set := os.LookupEnv(name); !set {
-			_ = os.Setenv(name, value) // a name that is not valid cannot be in the configuration either
+			_ = os.Setenv(name, value) // a value with a NUL byte has got its warning
 		}
+	}
+}
+
+// useEnvironmentFile gives this process the variables that the packaged unit would get from the file at path, and no
+// others. A variable of the shell would hide that the file lacks it.
+func useEnvironmentFile(path string, warnings io.Writer) error {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return fmt.Errorf("read --env-file: %w", err)
+	}
+	for _, mistake := range mistakesInEnvironment(text) {
+		fmt.Fprintf(warnings, "%s:%s\n", path, mistake)
+	}
+	if !utf8.Valid(text) || bytes.Contains(text, []byte{0}) {
+		return fmt.Errorf("%s is not UTF-8 text, so systemd may ignore all of it", path)
+	}
+	variables := parseUnit(packagedUnit, "").variables
+	for _, name := range []string{"NO_COLOR", "TERM"} { // they are about this command's output
+		if value, set := os.LookupEnv(name); set {
+			variables[name] = value
+		}
+	}
+	maps.Copy(variables, parseEnvironment(string(text)))
+	replaceVariables(variables)
+	return nil
+}
+
+// replaceVariables makes these the only variables of this process.
+func replaceVariables(variables map[string]string) {
+	os.Clearenv()
+	for name, value := range variables {
+		_ = os.Setenv(name, value) // a name that is not valid cannot be in the configuration either
 	}
 }
 
@@ -45,6 +79,8 @@ var (
 	commentedQuote   = regexp.MustCompile(`^\s*\w+\s*=\s*(?:"(?:[^"\\]|\\.)*"|'[^']*')\s*#`)
 	variableInValue  = regexp.MustCompile(`^\s*\w+\s*=[^']*\$\{\w+`)
 	colonForEquality = regexp.MustCompile(`^\s*[A-Z_][A-Z0-9_]*:\s`)
+	continuedComment = regexp.MustCompile(`^\s*[#;].*\\$`)
+	variableName     = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 )
 
 // mistakesInEnvironment returns the lines that a shell or a .env file may have and that systemd reads otherwise, each
@@ -66,6 +102,8 @@ func mistakesInEnvironment(text []byte) (mistakes []string) {
 			mistake = "systemd ignores this line; write NAME=value, without export"
 		case colonForEquality.MatchString(line):
 			mistake = "systemd ignores this line; write NAME=value"
+		case continuedComment.MatchString(line):
+			mistake = "systemd before version 254 reads the next line as part of this comment; remove the backslash"
 		case commentedQuote.MatchString(line):
 			mistake = "systemd reads this comment as part of the value; put it on a line of its own"
 		case variableInValue.MatchString(line):
@@ -81,18 +119,30 @@ func mistakesInEnvironment(text []byte) (mistakes []string) {
 // parseEnvironment returns the variables in text by the rules of EnvironmentFile in systemd.exec(5).
 func parseEnvironment(text string) map[string]string {
 	variables := map[string]string{}
-	for text != "" {
-		line, rest, _ := strings.Cut(text, "\n")
-		name, _, found := strings.Cut(line, "=")
-		name = strings.TrimSpace(name)
-		if !found || strings.HasPrefix(name, "#") || strings.HasPrefix(name, ";") {
-			text = rest
+	for {
+		text = strings.TrimLeft(text, " \t\r\n")
+		if text == "" {
+			return variables
+		}
+		ends := "=\r\n"
+		if text[0] == '#' || text[0] == ';' {
+			ends = "\r\n"
+		}
+		end := 1 + strings.IndexAny(text[1:], ends) // even = can be the first character of a name
+		if end == 0 {
+			return variables
+		}
+		if text[end] != '=' {
+			text = text[end:]
 			continue
 		}
-		_, text, _ = strings.Cut(text, "=")
-		variables[name], text = environmentValue(text)
+		name := strings.TrimRight(text[:end], " \t")
+		value, rest := environmentValue(text[end+1:])
+		if variableName.MatchString(name) {
+			variables[name] = value
+		}
+		text = rest
 	}
-	return variables
 }
 
 // environmentValue returns the value with which text begins, and what follows its line. Only quotes before the first
@@ -107,27 +157,27 @@ func environmentValue(text string) (value, rest string) {
 	for i := 0; i < len(text); i++ {
 		c := text[i]
 		switch {
-		case c == '\\' && quote != '\'' && i+1 < len(text):
+		case c == '\\' && quote != '\'':
 			i++
-			if text[i] == '\n' {
-				continue // the value goes on in the next line
-			}
-			if quote == '"' && !strings.ContainsRune("\"\\`$", rune(text[i])) {
-				b = append(b, '\\')
-			}
-			b = append(b, text[i])
 			plain = plain || quote == 0
+			continued := i == len(text) || text[i] == '\n' || (text[i] == '\r' && quote == 0)
+			if !continued {
+				if quote == '"' && !strings.ContainsRune("\"\\`$", rune(text[i])) {
+					b = append(b, '\\')
+				}
+				b = append(b, text[i])
+			}
 			end = len(b)
 		case quote != 0 && c == quote:
 			quote = 0
 		case quote != 0:
 			b = append(b, c)
 			end = len(b)
-		case c == '\n':
+		case c == '\n' || c == '\r':
 			return string(b[:end]), text[i+1:]
 		case !plain && (c == '"' || c == '\''):
 			quote = c
-		case c == ' ' || c == '\t' || c == '\r':
+		case c == ' ' || c == '\t':
 			if plain {
 				b = append(b, c)
 			}

@@ -63,8 +63,7 @@ func differingVariables(wanted map[string]string, environ []byte, absentAreSet b
 	}
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
 		value, set := running[name]
-		ignored := strings.ContainsAny(name, " \t") // by systemd, as in export NAME=value
-		if !ignored && ((set && value != wanted[name]) || (!set && !absentAreSet)) {
+		if (set && value != wanted[name]) || (!set && !absentAreSet) {
 			names = append(names, name)
 		}
 	}

@@ -42,6 +42,7 @@ func TestLinesThatSystemdReadsOtherwiseAreNamed(t *testing.T) {
 		"A=\"a\" # the first\n": "1: warning: systemd reads this comment as",
 		"A='a'#b":               "1: warning: systemd reads this comment as",
 		"A=x${B}":               "1: warning: systemd does not replace",
+		"# a \\\nA=a":           "1: warning: systemd before version 254",
 		"A: a":                  "1: warning: systemd ignores",
 		"\ufeffA=a":             "1: warning: systemd reads neither",
 		"\xff\xfeA\x00=\x00":    "1: warning: systemd reads neither",

@@ -136,10 +136,7 @@ func (u *unit) enter() (config string, _ error) {
 			maps.Copy(variables, parseEnvironment(string(text)))
 		}
 	}
-	os.Clearenv()
-	for name, value := range variables {
-		_ = os.Setenv(name, value) // a name that is not valid cannot be in the configuration either
-	}
+	replaceVariables(variables)
 	if err := u.become(account); err != nil {
 		return "", fmt.Errorf("become the user of %s: %w", unitName, err)
 	}

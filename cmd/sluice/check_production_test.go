@@ -273,7 +273,7 @@ func TestCheckProductionNamesAnIssuerFromADefault(t *testing.T) {
 	} {
 		file := mapping(t, `
 auth: {issuers: [{issuer: "`+issuer+`", audience: "${NO_AUDIENCE:-api}"}]}
-services: {app: {upstreams: ["${NO_URL:-http://127.0.0.1:8000}"]}}
+services: {app: {upstreams: ["${NO_URL:-http://10.0.0.8:8000}"]}}
 routes: [{path: /*, service: app}]`)
 		before, _ := checkProduction(t, file)
 		addLines(t, file, before)
@@ -293,6 +293,33 @@ routes: [{path: /*, service: app}]`)
 		must.Do(os.WriteFile(path, must.Get(yaml.Marshal(file)), 0o600))
 		if out, _ := run(t, newRoot(), []string{"check", "--without-secrets", path}); strings.Contains(out, "default issuer") {
 			t.Errorf("%s: the check for development prints\n%s", issuer, out)
+		}
+	}
+}
+
+func TestCheckProductionRejectsAServiceAtItsLoopbackDefault(t *testing.T) {
+	t.Setenv("SIDECAR_URL", "http://127.0.0.1:8000")
+	t.Setenv("EMPTY_URL", "")
+	for upstreams, want := range map[string]string{ // the variable that the warning names
+		`"${NO_URL:-http://127.0.0.1:8000}"`:                    "NO_URL",
+		`["${EMPTY_URL:-http://localhost:8000}"]`:               "EMPTY_URL",
+		`"${NO_URL:-http://10.0.0.8:8000,http://[::1]:8000}"`:   "NO_URL",
+		`[{url: "${NO_URL:-http://0.0.0.0:8000}", weight: 2}]`:  "NO_URL",
+		`"${SIDECAR_URL:-http://127.0.0.1:8000}"`:               "",
+		`"${NO_URL:-http://items:8000}"`:                        "",
+		`["http://127.0.0.1:${NO_PORT:-8000}"]`:                 "",
+		`["http://127.0.0.1:8000", "${NO_URL:-http://a.test}"]`: "",
+	} {
+		file := mapping(t, "services: {a.b: {upstreams: "+upstreams+"}}\nroutes: [{path: /*, service: a.b, auth: none}]")
+		before, _ := checkProduction(t, file)
+		addLines(t, file, before)
+		after, code := checkProduction(t, file)
+		var named []string
+		for _, p := range after.Problems {
+			named = append(named, strings.Fields(p.Message)[0])
+		}
+		if strings.Join(named, " ") != want || (code == 0) != (want == "") {
+			t.Errorf("%s: exit code %d and %v, want a failure about %q", upstreams, code, after.Problems, want)
 		}
 	}
 }
