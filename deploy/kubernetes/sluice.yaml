@@ -1,5 +1,5 @@
 # Three gateways that share quotas and bans by gossip. docs/guides/kubernetes.md explains them, and the Helm chart from which
-# make chart writes this file (chart 2547a8f382411d74; its values are in values.yaml).
+# make chart writes this file (chart 36ab03832327a21d; its values are in values.yaml).
 #
 #   kubectl create secret generic sluice --from-literal=gossip="$(openssl rand -base64 32)" --from-literal=token="$(openssl rand -hex 24)"
 #   kubectl apply -f sluice.yaml

@@ -13,6 +13,9 @@ config:
   tests: [{request: GET /old, expect: 307}]
 api: |
   services: {api: {upstreams: ["http://items:8000"]}}
+apis:
+  billing: |
+    services: {billing: {upstreams: ["http://billing:8000"]}}
 check: {enabled: true}
 extraEnv: [{name: DATABASE_URL, valueFrom: {secretKeyRef: {name: postgres, key: url}}}]
 envFrom: [{secretRef: {name: redis}}]

@@ -19,6 +19,9 @@ config:
 # The text of the api.yaml of sluice init (--set-file api=api.yaml), which config then includes. extraEnv must set its
 # ISSUER, AUDIENCE and SERVICE_URL, because their defaults are those of development.
 api: ""
+# The files of further services, by name (--set-file apis.billing=api-billing.yaml). extraEnv must set the variable of
+# each, such as BILLING_URL.
+apis: {}
 
 # Serve the Gateways of a class, with their HTTPRoutes and GRPCRoutes. Install the definitions of the Gateway API first.
 # templates/gatewayapi.yaml lists the rights that the pods get.

@@ -128,6 +128,29 @@ func TestThePodsGetEverySettingOfTheGuides(t *testing.T) {
 	expect.Parts(t, out, " tests in 2 files")
 }
 
+func TestThePodsGetTheFilesOfFurtherServices(t *testing.T) {
+	t.Parallel()
+	f := newFolder(t)
+	service := testkit.StartFastAPI(t).URL
+	install := f.install
+	for _, name := range []string{"billing", "old-orders"} {
+		f.mustRun("sluice init " + service + " --prefix /" + name)
+		install += " --set-file apis." + name + "=api-" + name + ".yaml"
+	}
+	for _, variable := range []string{"BILLING_URL", "OLD_ORDERS_URL"} {
+		if out, err := f.run(install); err == nil || !strings.Contains(out, "Set "+variable+" in extraEnv") {
+			t.Errorf("without %s, Helm ends with %v, and prints\n%s", variable, err, out)
+		}
+		f.add("values.yaml", "  - {name: "+variable+", value: \"http://other:8000\"}\n")
+	}
+	must.Do(os.Mkdir(filepath.Join(f.dir, "pod"), 0o700))
+	for name, text := range configMaps(f.mustRun(install))["sluice"] {
+		f.add("pod/"+name, text)
+	}
+	out := f.mustRun("POD_IP=127.0.0.1 sluice check --without-secrets pod/sluice.yaml")
+	expect.Parts(t, out, "3 services", " tests in 4 files")
+}
+
 func TestASettingInAPIThatNeedsARestartReplacesThePods(t *testing.T) {
 	t.Parallel()
 	f := newFolder(t)

@@ -34,6 +34,14 @@ sluice.dev/{{ ternary "gateway-controller" .Values.gatewayAPI.className (eq .Val
 {{- if and (eq .Values.service.type "ClusterIP") (not $gateways) }}yes{{ end }}
 {{- end }}
 
+{{/* The files that the configuration includes, as a JSON object of their texts by name. */}}
+{{- define "sluice.apis" -}}
+{{- $files := dict }}
+{{- with .Values.api }}{{ $_ := set $files "api.yaml" . }}{{ end }}
+{{- range $name, $text := .Values.apis }}{{ $_ := set $files (printf "api-%s.yaml" $name) $text }}{{ end }}
+{{- toJson $files }}
+{{- end }}
+
 {{/* The configuration that was given, with what only the chart knows. */}}
 {{- define "sluice.config" -}}
 {{- $given := .Values.config | default dict | deepCopy }}
@@ -41,10 +49,10 @@ sluice.dev/{{ ternary "gateway-controller" .Values.gatewayAPI.className (eq .Val
   {{- $given = fromYaml $given }}
   {{- with $given.Error }}{{ fail (printf "config is not YAML; sluice check FILE shows where: %s" .) }}{{ end }}
 {{- end }}
-{{- if .Values.api }}
-  {{- include "sluice.checkAPI" . }}
+{{- include "sluice.checkAPI" . }}
+{{- range $file, $text := include "sluice.apis" . | fromJson }}
   {{- $includes := ternary $given.include (compact (list $given.include)) (kindIs "slice" $given.include) }}
-  {{- $_ := set $given "include" (append $includes "api.yaml" | uniq) }}
+  {{- $_ := set $given "include" (append $includes $file | uniq) }}
 {{- end }}
 {{- $_ := unset ($given.node | default dict) "name" }}{{/* each pod has its own */}}
 {{- $listener := dict "address" ":8080" }}
@@ -111,14 +119,15 @@ sluice.dev/{{ ternary "gateway-controller" .Values.gatewayAPI.className (eq .Val
 {{- define "sluice.files" -}}
 sluice.yaml: |
   {{- include "sluice.config" . | nindent 2 }}
-{{- with .Values.api }}
-api.yaml: {{ toJson . }}
+{{- range $file, $text := include "sluice.apis" . | fromJson }}
+{{ $file }}: {{ toJson $text }}
 {{- end }}
 {{- end }}
 
 {{/* A hash of the settings that apply only when a pod starts. */}}
 {{- define "sluice.atStart" -}}
-{{- $config := merge (include "sluice.config" . | fromYaml) (.Values.api | default "" | fromYaml) }}
+{{- $config := include "sluice.config" . | fromYaml }}
+{{- range include "sluice.apis" . | fromJson }}{{ $_ := merge $config (fromYaml .) }}{{ end }}
 {{- $parts := list
   (pick $config "admin" "kubernetes" "redis" "store" "traces")
   (omit ($config.cluster | default dict) "nodes")

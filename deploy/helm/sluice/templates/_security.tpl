@@ -24,11 +24,11 @@ because tools that only render the chart take every upgrade for an installation.
 
 {{/*
 The variables whose defaults in .text would apply, because .env gives them no value. sluice init writes those of
-development there, so the pods would accept development's tokens.
+development there, so the pods would accept development's tokens. .urls has the variables of further services.
 */}}
 {{- define "sluice.defaulted" -}}
 {{- $names := list }}
-{{- range $name := list "ISSUER" "AUDIENCE" "SERVICE_URL" }}
+{{- range $name := concat (list "ISSUER" "AUDIENCE" "SERVICE_URL") (.urls | default list) | uniq }}
   {{- if regexMatch (printf "(?m)^[^#\n]*[$][{](env:)?%s:-" $name) $.text }}{{ $names = append $names $name }}{{ end }}
 {{- end }}
 {{- range .env }}
@@ -37,9 +37,15 @@ development there, so the pods would accept development's tokens.
 {{- join ", " $names }}
 {{- end }}
 
-{{/* Fails if the pods would use the defaults in the api.yaml of sluice init. */}}
+{{/* Fails if the pods would use the defaults in the files of sluice init. */}}
 {{- define "sluice.checkAPI" -}}
-{{- with include "sluice.defaulted" (dict "text" .Values.api "env" .Values.extraEnv) }}
-  {{- fail (printf "Set %s in extraEnv, or the pods would use the values of development from api.yaml." .) }}
+{{- range $file, $text := include "sluice.apis" . | fromJson }}
+  {{- $urls := list }}
+  {{- if ne $file "api.yaml" }}
+    {{- range regexFindAll "\\w+_URL:-[^}]" $text -1 }}{{ $urls = append $urls (splitList ":" . | first) }}{{ end }}
+  {{- end }}
+  {{- with include "sluice.defaulted" (dict "text" $text "env" $.Values.extraEnv "urls" $urls) }}
+    {{- fail (printf "Set %s in extraEnv, or the pods would use the values of development from %s." . $file) }}
+  {{- end }}
 {{- end }}
 {{- end }}

@@ -11,6 +11,6 @@ metadata:
   labels: {{- include "sluice.labels" . | nindent 4 }}
 data:
   {{- include "sluice.files" . | nindent 2 }}
-{{- else if .Values.api }}
-{{- fail "api has no effect with existingConfigMap. Put api.yaml into that ConfigMap." }}
+{{- else if or .Values.api .Values.apis }}
+{{- fail "api has no effect with existingConfigMap, nor has apis. Put their files into that ConfigMap." }}
 {{- end }}
