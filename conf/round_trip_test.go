@@ -60,7 +60,7 @@ func sampleVariable(name string) string {
 func TestPrintedExamplesLoadAgain(t *testing.T) {
 	examples := append(must.Get(filepath.Glob("../examples/*/sluice.yaml")), "../examples/production/api.yaml")
 	for _, file := range append(goodFiles(t), examples...) {
-		text := bytes.Replace(must.Get(os.ReadFile(file)), []byte("\ninclude: api.yaml"), []byte("\n"), 1)
+		text := bytes.Replace(must.Get(os.ReadFile(file)), []byte("\ninclude: [api.yaml, api-*.yaml]"), []byte("\n"), 1)
 		var tree yaml.Node
 		if !roundTrip(t, file, text) || yaml.Unmarshal(text, &tree) != nil {
 			t.Errorf("%s does not load", file)

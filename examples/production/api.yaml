@@ -18,9 +18,6 @@ services:
     # handle at once. A FastAPI worker handles 40, so use 30 for each worker. Remove capacity if all handlers are
     # async def and share no pool of connections.
     capacity: {per_tenant: 30, wait: 1m}
-  # The same upstream without slots, for uploads, long polls and every handler that calls request.is_disconnected().
-  # At items, a closed poll would take the next message and lose it. Drain an instance in both services.
-  unqueued: *service
   dedicated:                                # a deployment for one large customer
     <<: *service
     upstreams: ["${DEDICATED_URL}"]
@@ -32,11 +29,14 @@ routes:
   - {<<: *route, path: /items/*}
   - {<<: *route, path: /items/export, name: export, limit: {requests: 10, per: 1h}}
   - {<<: *route, path: /v1/items, request: {path: /items, query: {rename: {count: limit}}}}    # for old clients
-  - {<<: *route, path: /upload, service: unqueued, max_body: 100MiB}
-  - {<<: *route, path: /poll, service: unqueued}
+  # Uploads, long polls and every handler that calls request.is_disconnected() take no slot. With one, a closed poll
+  # would take the next message and lose it.
+  - {<<: *route, path: /upload, queue: false, max_body: 100MiB}
+  - {<<: *route, path: /poll, queue: false}
   - {<<: *route, path: /ws}                 # a WebSocket needs no setting, and holds no slot once it is open
   - {path: /public/*, service: items, max_body: 1MiB, auth: none}
   - {path: /health, service: items, max_body: 1B, auth: none, cost: 0}    # no limit counts it, so it takes no body
+  - {<<: *route, path: /admin/*, require: [platform:admin]}
 tests:                                      # sluice check --print-tests writes such lines for your own routes
   - {request: GET /items/7, expect: 401}
   - {request: GET /items/7, as: {tenant: acme}, expect: {service: items, path: /items/7, quota: 1000/h}}
@@ -48,8 +48,10 @@ tests:                                      # sluice check --print-tests writes 
     expect: {service: items, quota: 5000/h}
   - {request: GET /items/export, as: {tenant: acme}, expect: {route: export, quota: 10/h}}
   - {request: GET /v1/items, as: {tenant: acme}, expect: {path: /items}}
-  - {request: PUT /upload, as: {tenant: acme}, expect: {service: unqueued}}
-  - {request: GET /poll, as: {tenant: acme}, expect: {service: unqueued}}
+  - {request: PUT /upload, as: {tenant: acme}, expect: {service: items}}
+  - {request: GET /poll, as: {tenant: acme}, expect: {service: items}}
   - {request: GET /ws, as: {tenant: acme}, expect: {service: items}}
   - {request: GET /public/info, expect: {quota: 100/h}}
   - {request: GET /health, expect: {service: items, quota: none}}
+  - {request: GET /admin/report, as: {tenant: acme}, expect: 403}
+  - {request: GET /admin/report, as: {tenant: staff, permissions: [platform:admin]}, expect: {service: items}}

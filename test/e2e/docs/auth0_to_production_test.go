@@ -74,19 +74,23 @@ func withStepsOfProse(t *testing.T, guide string) string {
 			`$ sed -i -E 's/# (burst|capacity|validate):/\1:/' api.yaml`,
 			`$ grep -cE '^ *(burst|capacity|validate):' api.yaml`, "3"),
 		"In the file `environment`, write your addresses": console("$ cp 'EDITED-ENVIRONMENT' environment"),
-		"Add your API's certificate chain and key": console(
-			"$ openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -subj /CN=" + production.Host +
-				" -addext subjectAltName=DNS:" + production.Host + " -out api.pem -keyout api-key.pem"),
+		"Add your API's certificate chain and key":        selfSigned(""),
 	} {
 		expect.Parts(t, guide, words)
 		guide = strings.Replace(guide, words, commands+words, 1)
 	}
 	// Advice and some warnings do not change the exit code.
 	return guide + console(
-		"$ set -a; . machines/gw-1/environment",
-		"$ sluice check --production machines/gw-1/sluice.yaml 2>&1 | "+
+		"$ sluice check --production --env-file machines/gw-1/environment machines/gw-1/sluice.yaml 2>&1 | "+
 			`awk '/warning|Optional/ { print; n++ } END { print n+0, "found" }'`,
 		"0 found")
+}
+
+// selfSigned returns the step that makes the API's certificate for the environment with this suffix.
+func selfSigned(suffix string) string {
+	return console("$ openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -subj /CN=" +
+		production.Host + " -addext subjectAltName=DNS:" + production.Host +
+		" -out api" + suffix + ".pem -keyout api-key" + suffix + ".pem")
 }
 
 func (d *deployment) startService(mainPy string) {

@@ -39,7 +39,8 @@ func (c exampleCopy) run(script string) (string, error) {
 	cmd := exec.CommandContext(c.t.Context(), "sh", "-ec", script)
 	cmd.Dir = c.dir
 	cmd.Env = append(os.Environ(), "SLUICE="+testkit.Sluice(c.t), "SLUICE_REPO="+testkit.Root(c.t),
-		"ISSUER=https://shell.example/", "AUDIENCE=shell", "SERVICE_URL=http://shell.example")
+		"ISSUER=https://shell.example/", "AUDIENCE=shell", "SERVICE_URL=http://shell.example",
+		"BILLING_URL=http://shell.example", "REDIS_IP=10.9.9.9")
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
@@ -106,6 +107,61 @@ func TestPrepareNeedsTheServiceOfProduction(t *testing.T) {
 	c.mustRun(`echo 'services: {api: {upstreams: "http://10.0.0.8:8000"}}  # or ${SERVICE_URL}' >api.yaml; ./prepare`)
 }
 
+func TestPrepareFollowsTheFilesOfServices(t *testing.T) {
+	t.Parallel()
+	c := copyExample(t)
+	c.setIssuer(liveIssuer + liveAudience)
+	c.mustRun(`echo 'services: {billing: {upstreams: "${BILLING_URL:-http://127.0.0.1:8001}"}} # ${OLD_URL:-a}' \
+		>api-billing.yaml`)
+	if out, err := c.run("./prepare"); err == nil || !strings.HasPrefix(out, "BILLING_URL is not set") {
+		t.Errorf("prepare prints %q, %v; want an error about BILLING_URL", out, err)
+	}
+	c.mustRun(`echo BILLING_URL=http://10.0.0.10:8001 >>environment; ./prepare
+		cmp api-billing.yaml machines/gw-2/api-billing.yaml
+		rm api-billing.yaml; ./prepare; test ! -e machines/gw-2/api-billing.yaml`)
+}
+
+func TestEnvironmentsShareNoSecret(t *testing.T) {
+	t.Parallel()
+	c := copyExample(t)
+	c.setIssuer(liveIssuer + liveAudience)
+	c.mustRun(`./prepare; cp -r machines first; mkdir other; cp environment other; cp environment staging
+		sed /^REDIS_IP=/d environment >environment.staging`)
+	for _, file := range []string{"environment.staging", "environment.absent", "other/environment", "staging"} {
+		if out, err := c.run("./prepare " + file); err == nil { // the first has no certificate yet
+			t.Errorf("prepare takes %s, and prints %q", file, out)
+		}
+	}
+	c.mustRun(`echo chain >api.staging.pem; echo key >api-key.staging.pem; ./prepare ./environment.staging
+		diff -r first machines
+		./prepare environment; cmp first/secrets machines/secrets; cmp first/ca.pem machines/ca.pem
+		cmp api.staging.pem machines.staging/gw-1/api.pem; cmp api-key.staging.pem machines.staging/gw-1/api-key.pem
+		test ! -e machines.staging/redis`)
+	for _, secrets := range []string{"cut -d= -f2- machines/secrets", "sed -sn 3p machines/ca.pem machines/ca-key.pem"} {
+		if shared := c.mustRun(secrets + " | grep -rlFf - machines.staging || true"); shared != "" {
+			t.Errorf("these files have the output of %s:\n%s", secrets, shared)
+		}
+	}
+}
+
+func TestCheckTakesVariablesOnlyFromTheEnvFile(t *testing.T) {
+	t.Parallel()
+	c := copyExample(t)
+	c.mustRun(`echo 'services: {a: {upstreams: "${SERVICE_URL}"}}' >own.yaml`)
+	for text, want := range map[string]string{
+		`SERVICE_URL = "http://a.example"`:    "own.yaml: ok",
+		"SERVICE_URL=nonsense":                "exit 1", // although the shell has a good one
+		"":                                    "SERVICE_URL is not set",
+		"export SERVICE_URL=http://a.example": "own:1: warning: systemd ignores this line",
+		`SERVICE_URL=http://a.example\nA=\0`:  "own is not UTF-8 text",
+	} {
+		out := c.mustRun(`printf '` + text + `' >own; "$SLUICE" check --env-file own own.yaml || echo exit $?`)
+		if !strings.Contains(out, want) {
+			t.Errorf("with %q, check prints %q, want %q", text, out, want)
+		}
+	}
+}
+
 func TestTheExampleOfTheLastReleaseKeepsWorking(t *testing.T) {
 	t.Parallel()
 	long.Needs(t, "git")
@@ -121,7 +177,7 @@ func TestTheExampleOfTheLastReleaseKeepsWorking(t *testing.T) {
 			}
 			c.mustRun("sed -i 's|^AUDIENCE=$|AUDIENCE=https://api.acme.example|' environment")
 			c.mustRun("sed -i 's/YOUR-TENANT/live/; s/10[.]0[.]0[.]/127.0.0./' environment; ./prepare")
-			out := c.mustRun(`set -a; . machines/gw-1/environment; "$SLUICE" check --production machines/gw-1/sluice.yaml`)
+			out := c.mustRun(`"$SLUICE" check --production --env-file machines/gw-1/environment machines/gw-1/sluice.yaml`)
 			if !strings.HasSuffix(out, ": ready for production\n") || strings.Contains(out, "warning") {
 				t.Errorf("check --production prints\n%s", out)
 			}

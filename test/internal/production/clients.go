@@ -18,7 +18,7 @@ import (
 // change may be nil.
 func (e *Example) Client(from, to string, change func(*http.Transport)) *testkit.Client {
 	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM([]byte(e.Read(e.Dir, "api.pem")))
+	roots.AppendCertsFromPEM([]byte(e.Read(e.Dir, "api"+e.Suffix+".pem")))
 	client := testkit.NewClient(e.t, "https://"+Host)
 	transport := client.HTTP.Transport.(*http.Transport)
 	transport.TLSClientConfig = &tls.Config{RootCAs: roots, ServerName: Host}

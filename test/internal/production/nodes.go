@@ -78,7 +78,7 @@ func (e *Example) ReloadWithService(name string) {
 
 // AdminToken returns the token that all nodes accept.
 func (e *Example) AdminToken() string {
-	_, rest, _ := strings.Cut(e.Read(e.Dir, "machines/secrets"), "ADMIN_TOKEN=")
+	_, rest, _ := strings.Cut(e.Read(e.folder("secrets")), "ADMIN_TOKEN=")
 	token, _, _ := strings.Cut(rest, "\n")
 	return token
 }

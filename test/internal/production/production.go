@@ -50,11 +50,12 @@ var Files = []string{
 // Example is the running example.
 type Example struct {
 	Dir      string
+	Suffix   string            // of the environment's files, such as .staging; empty for production
 	Values   map[string]string // of the file environment
 	Nodes    []*Node
 	Balancer *testkit.Process
 	Database *pgtest.Server
-	Redis    *redistest.Server
+	Redis    *redistest.Server // nil if REDIS_IP is empty
 	Issuer   *issuer.Issuer
 	Pages    chan string // the first thousand unread bodies that the receiver of alerts has got
 
@@ -105,8 +106,10 @@ func New(t testing.TB, dir string) *Example {
 // ready.
 func (e *Example) Install() {
 	e.installPostgreSQL()
-	redisAddress := net.JoinHostPort(e.Values["REDIS_IP"], e.Values["REDIS_PORT"])
-	e.Redis = redistest.StartFile(e.t, filepath.Join(e.folder("redis"), "redis.conf"), redisAddress)
+	if ip := e.Values["REDIS_IP"]; ip != "" {
+		address := net.JoinHostPort(ip, e.Values["REDIS_PORT"])
+		e.Redis = redistest.StartFile(e.t, filepath.Join(e.folder("redis"), "redis.conf"), address)
+	}
 	for number := 1; number <= 3; number++ {
 		n := e.newNode(number)
 		e.Nodes = append(e.Nodes, n)
@@ -167,7 +170,9 @@ func dedicatedDeployment(t testing.TB, service string) string {
 	return s.URL
 }
 
-func (e *Example) folder(machine string) string { return filepath.Join(e.Dir, "machines", machine) }
+func (e *Example) folder(machine string) string {
+	return filepath.Join(e.Dir, "machines"+e.Suffix, machine)
+}
 
 // Read returns the text of the file whose path has these parts.
 func (e *Example) Read(path ...string) string {
@@ -208,7 +213,7 @@ func (e *Example) Environment(shipped string) string {
 		if name == "REDIS_TIMEOUT" {
 			return line // a longer one would hide faults that users meet
 		}
-		if e.Values[name] == "" {
+		if _, chosen := e.Values[name]; !chosen {
 			e.t.Fatalf("the test has no value for %s", name)
 		}
 		return name + "=" + e.Values[name]
@@ -252,7 +257,7 @@ func (e *Example) installPostgreSQL() {
 // startBalancer appends the example's section to a file that logs, as that of HAProxy's package does.
 func (e *Example) startBalancer() {
 	const packaged = "global\n  log stdout format raw local0\ndefaults\n  log global\n  mode http\n  option httplog\n"
-	file := filepath.Join(e.Dir, "whole-haproxy.cfg")
+	file := filepath.Join(e.folder("balancer"), "whole-haproxy.cfg")
 	e.Write(file, packaged+e.Read(e.folder("balancer"), "haproxy.cfg"))
 	e.Balancer = testkit.Start(e.t, testkit.Command{Path: "/usr/sbin/haproxy", Args: []string{"-db", "-f", file}})
 	for _, n := range e.Nodes {
