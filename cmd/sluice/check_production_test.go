@@ -310,7 +310,7 @@ func TestCheckProductionRejectsAServiceAtItsLoopbackDefault(t *testing.T) {
 		`["http://127.0.0.1:${NO_PORT:-8000}"]`:                 "",
 		`["http://127.0.0.1:8000", "${NO_URL:-http://a.test}"]`: "",
 	} {
-		file := mapping(t, "services: {a.b: {upstreams: "+upstreams+"}}\nroutes: [{path: /*, service: a.b, auth: none}]")
+		file := mapping(t, "services: {app: {upstreams: "+upstreams+"}}\nroutes: [{path: /*, service: app, auth: none}]")
 		before, _ := checkProduction(t, file)
 		addLines(t, file, before)
 		after, code := checkProduction(t, file)

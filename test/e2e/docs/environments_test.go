@@ -141,7 +141,7 @@ func checkAdminHandlers(t *testing.T, e *production.Example, items, billing *tes
 	client.Get("/admin/report?staff", admin(production.AdminOrg)).Want(http.StatusOK)
 	client.Do("POST", "/billing/admin/refund?staff", admin(production.AdminOrg)).Want(http.StatusOK)
 	for _, service := range []*testkit.Service{items, billing} {
-		service.Process.WaitOutput("?staff", testkit.Timeout)
+		service.Process.WaitOutput(`\?staff`, testkit.Timeout)
 		if log := service.Process.Output(); strings.Contains(log, "?customer") {
 			t.Errorf("a customer has reached a service:\n%s", log)
 		}

@@ -49,7 +49,7 @@ func Run(t *testing.T, page string, placeholders map[string]string, wanted func(
 	var steps []tutorialStep
 	script := "set -e -o pipefail\n"
 	for _, step := range readTutorial(t, printed.Replace(page)) {
-		if strings.HasPrefix(step.command, "sluice init ") {
+		if strings.HasPrefix(step.command, "sluice init ") && !strings.Contains(step.command, "--prefix") {
 			// The only change to its file: free ports in place of the default ones.
 			step.command += "\nsed -i 's/:8080/:" + printed.Replace("8080") + "/' sluice.yaml"
 			step.command += printed.Replace("\necho 'admin: {address: \"127.0.0.1:9090\"}' >>sluice.yaml")
