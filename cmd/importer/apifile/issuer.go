@@ -53,8 +53,8 @@ func NamedIssuer(issuer, audience string) (*Issuer, error) {
 func (i *Issuer) summary() []string {
 	trust := fmt.Sprintf("The gateway trusts tokens of %s for %s. The claim %s names the tenant.",
 		i.URL, i.Audience, i.TenantClaim)
-	permissions := fmt.Sprintf("The claim %s has the permissions. If your provider puts them into another, set "+
-		"permissions_claim.", cmp.Or(i.PermissionsClaim, "permissions"))
+	permissions := fmt.Sprintf("The gateway reads permissions from the claim %s. If your provider has them in "+
+		"another, set permissions_claim.", cmp.Or(i.PermissionsClaim, "permissions"))
 	return slices.Concat([]string{trust}, i.notes, []string{permissions})
 }
 
@@ -132,7 +132,8 @@ var providersAudience = regexp.MustCompile(`^(.*/userinfo|.*\.auth0\.com/api/v2/
 	`00000003-0000-0000-c000-000000000000|https://graph\.microsoft\.com/?)$`)
 
 // keycloaksClient matches Keycloak's own clients, which it adds to aud for each user who has one of their roles.
-var keycloaksClient = regexp.MustCompile(`^(realm-management|broker|(account|security-admin)-console|admin-cli|.+-realm)$`)
+var keycloaksClient = regexp.MustCompile(
+	`^(realm-management|broker|(account|security-admin)-console|admin-cli|.+-realm)$`)
 
 func (i *Issuer) isProvidersOwn(audience string) bool {
 	ofKeycloak := keycloakIssuer.MatchString(i.URL) && keycloaksClient.MatchString(audience)
