@@ -105,13 +105,11 @@ func checkWorkflow(t *testing.T, repository string) {
 	for _, step := range workflow.Jobs.Check.Steps {
 		steps += "\n" + `PATH=$(tr '\n' : <"$GITHUB_PATH")$PATH` + "\n" + step.Run
 	}
-	const ownAPI = `cp "$SLUICE_REPO/examples/production/api.yaml" .; `
 	for edit, want := range map[string]string{
-		"":     "",
-		ownAPI: "",
-		ownAPI + "sed -i 's|path: /admin/|path: /admn/|' api.yaml":    "GET /admin/report",
-		"sed -i 's/allow: [*]customers/auth: none/' api-billing.yaml": "api-billing.yaml:",
-		"sed -i /^BILLING_URL/d environment.staging":                  "BILLING_URL is not set",
+		"": "",
+		"sed -i '/path:/s|/admin/|/admn/|' api.yaml":         "expected the route /admin/*",
+		"sed -i '/path:/s|/admin/|/admn/|' api-billing.yaml": "expected the route /billing/admin/*",
+		"sed -i /^BILLING_URL/d environment.staging":         "BILLING_URL is not set",
 	} {
 		out, err := exampleCopy{t: t, dir: t.TempDir()}.run(runner + "\n" + edit + steps)
 		if (err == nil) != (want == "") || !strings.Contains(out, want) {
