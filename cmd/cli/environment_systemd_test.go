@@ -34,7 +34,8 @@ json.dump([read(text) for text in json.load(sys.stdin)], sys.stdout)
 `
 
 var environmentPieces = []string{
-	"\nA=", "\nB_1=", "\n c = ", "A", "1", "é", "export ", "=", `"`, `"`, "'", `\`, `\`, "\n", "\r", "\r\n", " ", " ", "\t",
+	"\nA=", "\nB_1=", "\n c = ", "A", "1", "é", "export ", "=", `"`, `"`, "'", `\`, `\`,
+	"\n", "\r", "\r\n", " ", " ", "\t",
 	"#", ";", "$", "`", "\v", "\u00a0",
 }
 

@@ -131,10 +131,9 @@ func TestThePodsGetEverySettingOfTheGuides(t *testing.T) {
 func TestThePodsGetTheFilesOfFurtherServices(t *testing.T) {
 	t.Parallel()
 	f := newFolder(t)
-	service := testkit.StartFastAPI(t).URL
 	install := f.install
 	for _, name := range []string{"billing", "old-orders"} {
-		f.mustRun("sluice init " + service + " --prefix /" + name)
+		f.mustRun("sluice init " + testkit.StartFastAPI(t).URL + " --prefix /" + name)
 		install += " --set-file apis." + name + "=api-" + name + ".yaml"
 	}
 	for _, variable := range []string{"BILLING_URL", "OLD_ORDERS_URL"} {
