@@ -56,7 +56,7 @@ func (f *newFile) fromDocument(cmd *cobra.Command, from string, compile func(*co
 	f.locateDocument(cmd.Context(), d.Services[0], from)
 	d.Services[0].Heading += " So that a busy tenant delays only itself, add " +
 		"capacity: {per_tenant: 30, wait: 1m} with three quarters of the requests that the service handles at once. " +
-		secondServiceAdvice
+		queueAdvice
 	d.Title = []string{"The routes of " + from + "."}
 	if !f.forService() {
 		d.Title[0] += " Change this file, and start the gateway with: sluice serve"
