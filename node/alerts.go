@@ -137,7 +137,8 @@ func (a *alerts) isLeader() bool {
 // fits a message.
 func (a *alerts) measure(ctx context.Context, periods alert.Periods) *alert.Measurements {
 	l := &alert.Measurements{Reports: map[time.Duration]*series.Report{}}
-	request := &view.TrafficRequest{Signals: true, Totals: comparedWindows[:], Node: true, NoHealthChecks: true}
+	windows := []time.Duration{time.Minute, 24 * time.Hour}
+	request := &view.TrafficRequest{Signals: true, Totals: windows, Node: true, NoHealthChecks: true}
 	responses, _, missing := a.app.traffic.Ask(ctx, request, true)
 	customers, isWhole := a.countCustomers(ctx, responses)
 	l.Customers = customers
@@ -146,7 +147,7 @@ func (a *alerts) measure(ctx context.Context, periods alert.Periods) *alert.Meas
 		l.Minority = a.app.startConfig.Node.Name
 	}
 	lists := make([][]alert.Signal, len(responses))
-	var totals [len(comparedWindows)]series.Point
+	totals := []*series.Point{&l.Minute, &l.Day} // of the windows
 	for i, response := range responses {
 		lists[i] = response.Signals
 		for k, short := range response.Totals[:min(len(response.Totals), len(totals))] {
@@ -157,10 +158,6 @@ func (a *alerts) measure(ctx context.Context, periods alert.Periods) *alert.Meas
 	}
 	l.Signals = dropAlive(alert.MergeSignals(lists...), a.members(cluster.Alive))
 	l.Signals = append(l.Signals, driftSignals(responses)...)
-	if errors, refused, known := compareWithDay(&totals[0], &totals[1]); known {
-		l.Signals = append(l.Signals, alert.Signal{Kind: alert.ClientErrors, Value: errors},
-			alert.Signal{Kind: alert.AuthRise, Value: refused})
-	}
 	for _, d := range slices.Sorted(maps.Keys(periods)) {
 		l.Reports[d] = a.app.traffic.Report(ctx, d, periods[d])
 	}
@@ -201,30 +198,6 @@ func driftSignals(responses []*view.TrafficResponse) (signals []alert.Signal) {
 		signals = append(signals, alert.Signal{Kind: alert.ConfigDrift, Labels: labels, Value: float64(len(all) - 1)})
 	}
 	return signals
-}
-
-// comparedWindows are the time spans of compareWithDay: the last minute and the last day. Compared with a
-// shorter span, a permanent problem would soon look normal.
-var comparedWindows = [2]time.Duration{time.Minute, 24 * time.Hour}
-
-// compareWithDay compares the last minute with the rest of the day. errors is the increase of the share of
-// 4xx responses, without refused credentials and exceeded limits, which have their own rules. refused is
-// how many times more often credentials were refused. known is false when there are too few requests.
-func compareWithDay(minute, day *series.Point) (errors, refused float64, known bool) {
-	const (
-		least    = 20 // requests needed in the last minute, and before it
-		expected = 5  // refused credentials in a minute that are always considered normal
-	)
-	others := func(p *series.Point) float64 {
-		return float64(p.Classes[series.Class4xx]) - float64(p.Unauthenticated) - float64(p.Limited)
-	}
-	now, unauthenticated := float64(minute.Requests()), float64(minute.Unauthenticated)
-	past := float64(day.Requests()) - now
-	if now < least || past < least {
-		return 0, 0, false
-	}
-	usual := (float64(day.Unauthenticated) - unauthenticated) / past * now
-	return others(minute)/now - (others(day)-others(minute))/past, unauthenticated / max(usual, expected), true
 }
 
 // hourRate returns the cluster's requests per second in the hour that starts at began. It returns false

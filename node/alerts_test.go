@@ -1,45 +1,13 @@
 package node
 
 import (
-	"math"
 	"testing"
 
 	"sluice/node/admin/clusterapi"
 	"sluice/node/view"
 	"sluice/telemetry"
 	"sluice/telemetry/alert"
-	"sluice/telemetry/series"
 )
-
-// TestTheLastMinuteIsComparedWithTheDay has a thousand requests per minute for an hour, and then one minute
-// that is different.
-func TestTheLastMinuteIsComparedWithTheDay(t *testing.T) {
-	minute := func(good, notFound, unauthenticated, limited uint64) *series.Point {
-		p := &series.Point{Unauthenticated: unauthenticated, Limited: limited}
-		p.Classes[series.Class2xx], p.Classes[series.Class4xx] = good, notFound+unauthenticated+limited
-		return p
-	}
-	for name, c := range map[string]struct {
-		now             *series.Point
-		errors, refused float64
-	}{
-		"as usual":                        {minute(980, 10, 10, 0), 0, 1},
-		"a wrong route":                   {minute(480, 510, 10, 0), .5, 1},
-		"a tenant over its limit":         {minute(480, 10, 10, 500), 0, 1},
-		"a few guesses from each address": {minute(1900, 20, 80, 0), 0, 4},
-		"twice the traffic":               {minute(1960, 20, 20, 0), 0, 1},
-	} {
-		day := minute(980*60, 10*60, 10*60, 0)
-		day.Merge(c.now)
-		errors, refused, known := compareWithDay(c.now, day)
-		if !known || math.Abs(errors-c.errors) > 1e-9 || math.Abs(refused-c.refused) > 1e-9 {
-			t.Errorf("%s: 4xx rose by %v and 401 to %v, %v; want %v and %v", name, errors, refused, known, c.errors, c.refused)
-		}
-	}
-	if _, _, known := compareWithDay(minute(100, 0, 0, 0), minute(110, 0, 0, 0)); known {
-		t.Error("ten requests are enough for a comparison")
-	}
-}
 
 func TestAliveNodesAreNotLost(t *testing.T) {
 	lost := func(node string) alert.Signal {

@@ -14,15 +14,13 @@ func assignCauses(alerts map[string]*Alert, services map[string]string, m *Measu
 	tenants := failingTenants(all, services)
 	confined := newConfinement(m, services)
 	explains := func(b, a *Alert) bool {
-		if !causes(b, a, services, tenants) {
+		switch {
+		case b.ID == a.ID, rank(b.Severity) < rank(a.Severity), !coincides(b, a), !causes(b, a, services, tenants):
 			return false
-		}
-		if m.narrow.tickets[a.ID] && (b.subject() == "operation" || b.Kind == ErrorRate && b.State == Pending) {
-			return false // only this ticket names the tenant whose failures page nobody
-		}
-		if b.subject() == "tenant" && a.subject() == "operation" {
-			isLate := b.State == Pending && a.isFiring() && a.Seen.Sub(a.Fired) > time.Minute // it may never be sent
-			return !isLate && tenants[serviceOf(a, services)] <= 1 && confined.toTenant(b, a)
+		case m.narrow.tickets[a.ID]: // only this ticket names the tenant whose failures page nobody
+			return b.subject() != "operation" && b.State != Pending
+		case b.subject() == "tenant" && a.subject() == "operation":
+			return tenants[serviceOf(a, services)] <= 1 && confined.toTenant(b, a)
 		}
 		return true
 	}
@@ -32,9 +30,7 @@ func assignCauses(alerts map[string]*Alert, services map[string]string, m *Measu
 		}
 		cause := ""
 		for _, b := range all {
-			if b.ID != a.ID && (b.isOpen() || a.outlasts(b)) && !a.startedAt().After(b.startedAt().Add(causeWithin)) &&
-				rank(b.Severity) >= rank(a.Severity) &&
-				(cause == "" || b.Rule < cause) && explains(b, a) {
+			if (cause == "" || b.Rule < cause) && explains(b, a) {
 				cause = b.Rule
 			}
 		}
@@ -66,6 +62,21 @@ func (a *Alert) isOpen() bool { return a != nil && a.State != Resolved }
 // causeWithin is how much later than its cause an alert may begin. A later one may have a cause of its own,
 // and one message too many is better than a failure that nobody notices.
 const causeWithin = 10 * time.Minute
+
+// pendingHold is how long an alert that has fired waits for a cause that is only pending, and may never fire.
+const pendingHold = 30 * time.Second
+
+// coincides reports whether b can be the cause of a, by their states and times.
+func coincides(b, a *Alert) bool {
+	switch {
+	case a.startedAt().After(b.startedAt().Add(causeWithin)):
+		return false
+	case b.isFiring(), a.outlasts(b):
+		return true
+	}
+	hasWaited := a.isFiring() && a.Seen.Sub(a.Fired) >= pendingHold
+	return b.State == Pending && !hasWaited
+}
 
 // startedAt returns when the alert fired or, before that, when its value first crossed the bound.
 func (a *Alert) startedAt() time.Time {
@@ -122,11 +133,11 @@ func causes(b, a *Alert, services map[string]string, tenants map[string]int) boo
 	return false
 }
 
-// pendingGrace is how long a pending alert waits for a node that does not respond.
+// pendingGrace is how long a pending alert outlasts a gap, counted from when it was last written.
 const pendingGrace = time.Minute
 
-// keepPending returns the next state of an alert while a node does not respond. A pending alert stays pending,
-// so that its time does not start again only because that node's values are missing.
+// keepPending returns the next state of an alert whose values may have a gap, as while a node does not respond. A
+// pending alert stays pending, so that its time does not start again.
 func keepPending(was, next *Alert, now time.Time) *Alert {
 	wasPending := was != nil && was.State == Pending
 	wouldEnd := next == nil || next.State == Resolved

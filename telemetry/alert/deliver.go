@@ -165,6 +165,9 @@ func (e *Evaluator) notification(
 		byLabels := func(a, b *Alert) int { return strings.Compare(labelsText(a.Labels), labelsText(b.Labels)) }
 		for _, a := range slices.SortedFunc(slices.Values(alerts), byLabels) {
 			v := e.view(c, a, silences, found)
+			if a.State == Resolved {
+				v.Summary = v.allClear()
+			}
 			v.Summary = c.summaryText(&v)
 			n.Alerts = append(n.Alerts, v)
 		}

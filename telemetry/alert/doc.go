@@ -20,8 +20,8 @@
 //
 // # Invariants
 //
-//  1. An alert fires only after its condition has held at every evaluation for the rule's time. It ends only
-//     after the clear condition has held for its own time.
+//  1. An alert fires only after its condition has held at every evaluation for the rule's time, apart from the
+//     gaps that [keepPending] allows. It ends only after the clear condition has held for its own time.
 //  2. A receiver is notified at least once when an alert fires and when it ends; exactly once while one node
 //     leads, apart from repetitions (Repeat). A failed delivery is tried again until it succeeds or is out of
 //     date.
@@ -30,6 +30,7 @@
 //     of before.
 //  5. Evaluation does not wait for receivers, and receivers do not wait for each other.
 //  6. Nothing that a client wrote becomes a mention, a link or HTML in a text for people: see markup.go.
+//  7. An alert that is only pending holds another back for at most [pendingHold].
 //
 // A partitioned cluster has a leader in each part. A receiver that both reach is notified twice, which is
 // better than not at all.
@@ -40,6 +41,9 @@
 // safe for concurrent use.
 //
 // # Out of scope
+//
+// Alerts are complete: the package gets no further rule and no further exception, and changes only for a fault. A
+// reader must be able to predict a page from it.
 //
 // The package measures nothing itself: package node collects the measurements of the nodes. An alert that has ended is
 // kept for a day; there is no longer history.

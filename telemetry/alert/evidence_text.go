@@ -104,14 +104,22 @@ func (e *Evaluator) whereAndWhom(a *Alert, x excerpt) (f facts) {
 // describeSenders describes who has sent requests that were rejected, or that count as client errors.
 func (e *Evaluator) describeSenders(a *Alert, x excerpt) (found evidence) {
 	var f facts
-	if a.Kind == ClientErrors {
+	switch a.Kind {
+	case ClientErrors:
 		f = e.whereAndWhom(a, x)
 		shares, usual := describeEndings(x.requests)
-		f.shares = append(shares, f.shares...)
+		if status, amount := common(x.requests, statusOf); status != "" && usual == "" {
+			shares = append(shares, amount+" got "+status)
+		}
+		f.shares = slices.Concat(shares, describeService(x.requests), f.shares)
 		found.Ending = usual
-	}
-	if a.Kind == AuthFailures || a.Kind == AuthRise {
+	case AuthFailures, AuthRise:
 		f.shares, found.Ending = describe401s(x.requests)
+		if found.Ending == byService {
+			f.shares = append(f.shares, describeService(x.requests)...)
+		}
+	case Attacks:
+		f.shares = describeCustomers(x)
 	}
 	if x.hasGaps {
 		found.Text = x.sentence(a, f)
@@ -131,6 +139,29 @@ func (e *Evaluator) describeSenders(a *Alert, x excerpt) (found evidence) {
 	}
 	found.Text = x.sentence(a, f)
 	return found
+}
+
+// describeService names the service that nearly all requests were for.
+func describeService(requests []loggedRequest) (shares []string) {
+	service, amount := common(requests, serviceIn)
+	if service == "" {
+		return nil
+	}
+	return []string{amount + " were for the service " + shortened(service, maxLabel)}
+}
+
+// describeCustomers says how many of the stopped requests have a tenant, so that nobody bans its address unawares.
+func describeCustomers(x excerpt) (shares []string) {
+	tenants := tally(x.requests, tenantOf)
+	n := 0
+	for _, requests := range tenants {
+		n += requests
+	}
+	if n == 0 {
+		return nil
+	}
+	whose := x.counted(len(tenants), "tenant")
+	return []string{amountOf(n, len(x.requests)) + " belong to " + whose + " (look for a false positive)"}
 }
 
 // looksLikeScan reports whether an address has asked for many unknown paths without a tenant. A customer whose route

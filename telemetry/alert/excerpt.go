@@ -75,6 +75,13 @@ func keyOf(r *loggedRequest) string       { return r.Key }
 func serviceIn(r *loggedRequest) string   { return r.Service }
 func originOf(r *loggedRequest) string    { return r.Origin }
 
+func statusOf(r *loggedRequest) string {
+	if r.Origin == "upstream" {
+		return fmt.Sprint(r.Status, " from the service")
+	}
+	return fmt.Sprint(r.Status, " from sluice itself")
+}
+
 func instanceOf(r *loggedRequest) string {
 	if r.UpstreamAddress == "" {
 		return r.Upstream

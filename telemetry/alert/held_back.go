@@ -77,7 +77,7 @@ const BansWindow = 10 * time.Minute
 
 // outlasts reports whether b has ended, but the value of a still has events from the time of b.
 func (a *Alert) outlasts(b *Alert) bool {
-	if b.State != Resolved {
+	if b.Ended.IsZero() {
 		return false
 	}
 	sinceEnd := a.Seen.Sub(b.Ended)

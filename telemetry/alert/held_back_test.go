@@ -137,3 +137,52 @@ func TestAnAlertIsNotSentForWhatItsWindowStillHas(t *testing.T) {
 		}
 	})
 }
+
+func TestAPendingCauseHoldsAnAlertBackOnlyBriefly(t *testing.T) {
+	for cause, rules := range map[string]map[string]string{
+		"a slower rule of the route": {ErrorRate: "by route > 5% for 10m", "quick": "error_rate by tenant,route > 5% for 10s"},
+		"an instance":                {UpstreamDown: "> 0 for 10m", "quick": "error_rate by tenant,route > 5% for 10s"},
+	} {
+		t.Run(cause, func(t *testing.T) {
+			p := newPlatform(t, 1, &flow{"acme", "api", "", 300, time.Millisecond, 1})
+			p.useRules(t, rules)
+			if rules[UpstreamDown] != "" {
+				p.signals = []Signal{{UpstreamDown, map[string]string{"service": "app"}, 1}}
+			}
+			p.expect(t, 3*simulatedStep) // it is pending, fires, and has waited for 20 s
+			p.expect(t, simulatedStep, "firing quick route=api, tenant=acme")
+		})
+	}
+}
+
+func TestAPercentileDoesNotHoldARiseOfLatencyBack(t *testing.T) {
+	all := &flow{"", "api", "", 300, 100 * time.Millisecond, 0}
+	p := newPlatform(t, 1, all)
+	p.expect(t, 20*time.Minute)
+	all.p95 = 10 * time.Second
+	p.expect(t, 220*time.Second, "firing latency_rise route=api")
+}
+
+func TestAServiceThatKeepsCrashingGetsATicket(t *testing.T) {
+	for seed := range uint64(5) {
+		p := newPlatform(t, seed)
+		for i := range 12 {
+			p.flows = append(p.flows, &flow{fmt.Sprint("t", i), "api", "", 9, time.Millisecond, .005})
+		}
+		run := func(d time.Duration, failing float64, signals ...Signal) []string {
+			p.signals = signals
+			for _, f := range p.flows {
+				f.failing = failing
+			}
+			return p.pass(t, d)
+		}
+		sent := run(20*time.Minute, .005)
+		for range 6 {
+			sent = append(sent, run(simulatedStep, 1, Signal{UpstreamDown, map[string]string{"service": "app"}, 1})...)
+			sent = append(sent, run(4*simulatedStep, .005)...)
+		}
+		if !slices.Equal(sent, []string{"firing error_rise route=api"}) {
+			t.Errorf("seed %d: sent %q", seed, sent)
+		}
+	}
+}

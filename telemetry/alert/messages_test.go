@@ -38,6 +38,7 @@ func linesAt(n int, ago time.Duration, members string) []json.RawMessage {
 func TestEvidenceSaysHowRequestsEndedAndWhere(t *testing.T) {
 	lines := func(n int, members string) []json.RawMessage { return linesAt(n, time.Second, members) }
 	const gaveUp, ownQueue = `"status":499,"duration_ms":120000`, `"status":503,"outcome":"own_queue"`
+	const notFound = `"status":404,"origin":"upstream"`
 	for name, c := range map[string]struct {
 		kind string
 		log  *Evaluator
@@ -55,8 +56,18 @@ func TestEvidenceSaysHowRequestsEndedAndWhere(t *testing.T) {
 		"both instances": {ErrorRate,
 			withLog(lines(5, `"service":"two","upstream":"http://a"`), lines(5, `"service":"two","upstream":"http://b"`)), ""},
 		"one address of a name": {ClientErrors,
-			withLog(lines(5, `"service":"two","upstream":"http://a","upstream_address":"192.0.2.1:80"`)),
-			"of 5 such requests until 12:00 UTC, all were sent to the instance 192.0.2.1:80 of http://a"},
+			withLog(lines(5, notFound+`,"service":"two","upstream":"http://a","upstream_address":"192.0.2.1:80"`)),
+			"of 5 such requests until 12:00 UTC, all got 404 from the service and all were for the service two and " +
+				"all were sent to the instance 192.0.2.1:80 of http://a"},
+		"no route": {ClientErrors, withLog(lines(5, `"status":404,"origin":"no-route"`)),
+			"of 5 such requests until 12:00 UTC, all got 404 from sluice itself"},
+		"a service's 401": {AuthRise, withLog(lines(5, `"status":401,"origin":"upstream","service":"one"`)),
+			"of 5 rejected requests until 12:00 UTC, all got the 401 from the service (origin upstream) and " +
+				"all were for the service one"},
+		"blocked customers": {Attacks, withLog(lines(3, `"tenant":"a"`), lines(3, `"tenant":"b"`), lines(4, `"status":403`)),
+			"of 10 rejected requests until 12:00 UTC, 6 belong to 2 tenants (look for a false positive)"},
+		"a blocked stranger": {Attacks, withLog(lines(5, `"client_ip":"192.0.2.1"`)),
+			"of 5 rejected requests until 12:00 UTC, all came from 192.0.2.1"},
 		"a tenant with a name": {ErrorRate, withLog(lines(5, `"tenant":"org_1"`)),
 			`of 5 failed requests until 12:00 UTC, all were for tenant org_1 ("Acme")`},
 		"patient clients, after old 404s": {ClientErrors,
@@ -172,5 +183,23 @@ func TestAnAlertOfClientsThatGaveUpSaysSoFirst(t *testing.T) {
 	}
 	if v.Title() != "Clients gave up waiting" || !strings.Contains(v.URL, "status=499") {
 		t.Errorf("the title is %q, and the link %s", v.Title(), v.URL)
+	}
+}
+
+func TestAnAllClearHasNoOldFigure(t *testing.T) {
+	c := &Config{upstreams: map[string]bool{"http://a.internal": true}}
+	e := newPlatform(t, 1).Evaluator
+	for want, a := range map[string]*Alert{
+		"over: High error rate for route /api/*": {Kind: ErrorRate, Labels: map[string]string{"route": "/api/*"}},
+		"over: Client errors are rising":         {Kind: ClientErrors},
+		"over: Upstream down for service s, upstream http://a.internal": {
+			Kind: UpstreamDown, Labels: map[string]string{"service": "s", "upstream": "http://a.internal"},
+		},
+	} {
+		a.State, a.Value = Resolved, 1
+		n := e.notification(c, new(Receiver), []change{{alert: a}}, nil, nil, noon)
+		if n.Summary != want || "over: "+n.Alerts[0].Summary != want {
+			t.Errorf("got %q and %q, want %q", n.Summary, n.Alerts[0].Summary, want)
+		}
 	}
 }

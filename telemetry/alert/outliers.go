@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// outliers are the upstreams with the most errors, and the most active attackers, by the kind of their
+// outliers are the upstreams with the most errors, and the senders with the most findings, by the kind of their
 // signal. The worst come first.
 type outliers map[string][]Signal
 
@@ -56,7 +56,7 @@ func (o *outliers) of(a *Alert, services map[string]string) string {
 		}
 	case AuthFailures, AuthRise, Attacks, Bans:
 		if who := o.worst(AddressAttacks, "address", "%s", 3); who != "" && (a.Kind == Attacks || a.Kind == Bans) {
-			parts = append(parts, "attacks come from "+who)
+			parts = append(parts, "firewall findings come from "+who)
 		}
 		if who := o.worst(NetworkGuesses, "network", "%s", 5); who != "" {
 			parts = append(parts, "rejected credentials come from "+who)

@@ -15,9 +15,9 @@ func TestAnAlertNamesOutliers(t *testing.T) {
 	})
 	services := map[string]string{"/items/*": "items"}
 	for want, a := range map[string]*Alert{
-		"upstream http://i failed 40 times within a minute":                                                                           {Kind: ErrorRate, Labels: map[string]string{"route": "/items/*"}},
-		`rejected credentials come from 198.51.100.0/24 (90); their user agents are "hydra" (90)`:                                     {Kind: AuthFailures},
-		`attacks come from 203.0.113.8 (12); rejected credentials come from 198.51.100.0/24 (90); their user agents are "hydra" (90)`: {Kind: Attacks},
+		"upstream http://i failed 40 times within a minute":                                                                                     {Kind: ErrorRate, Labels: map[string]string{"route": "/items/*"}},
+		`rejected credentials come from 198.51.100.0/24 (90); their user agents are "hydra" (90)`:                                               {Kind: AuthFailures},
+		`firewall findings come from 203.0.113.8 (12); rejected credentials come from 198.51.100.0/24 (90); their user agents are "hydra" (90)`: {Kind: Attacks},
 		"": {Kind: ClientErrors},
 	} {
 		if got := c.of(a, services); got != want {

@@ -139,12 +139,15 @@ func (r *Rule) rises(m *Measurements, known map[string]*Alert, now time.Time) (s
 func (r *Rule) openRises(known map[string]*Alert, now time.Time) map[string]*Alert {
 	open := map[string]*Alert{}
 	for id, a := range known {
-		if a.Rule == r.Name && a.isOpen() && now.Sub(a.Began) <= pastSpan {
+		if a.Rule == r.Name && a.keepsUsual(now) {
 			open[id] = a
 		}
 	}
 	return open
 }
+
+// keepsUsual reports whether the alert is still compared with the past that it began with. a may be nil.
+func (a *Alert) keepsUsual(now time.Time) bool { return a.isOpen() && now.Sub(a.Began) <= pastSpan }
 
 // covers reports whether a rule looks at a series.
 func (r *Rule) covers(k series.Key) bool {
@@ -233,7 +236,7 @@ func logLikelihood(k, risen, usual float64) float64 {
 	return k*math.Log(risen/usual) + usual - risen
 }
 
-// explainsRise reports whether b explains the rise a. An alert with a fixed bound comes before a rise. Of rises, the
+// explainsRise reports whether b explains the rise a. An error rate comes before a rise of errors. Of rises, the
 // one that names the fault best comes first: the tenant and the operation for errors, and the operation for durations.
 func explainsRise(b, a *Alert, services map[string]string) bool {
 	route, other := a.Labels["route"], b.Labels["route"]
@@ -252,9 +255,7 @@ func explainsRise(b, a *Alert, services map[string]string) bool {
 		return false
 	}
 	if b.Kind != a.Kind {
-		errorBound := a.Kind == ErrorRise && b.Kind == ErrorRate
-		latencyBound := a.Kind == LatencyRise && quantiles[b.Kind] > 0
-		return b.Kind == UpstreamDown || errorBound || latencyBound
+		return b.Kind == UpstreamDown || (a.Kind == ErrorRise && b.Kind == ErrorRate)
 	}
 	order := []string{"tenant", "operation", "route"}
 	if a.Kind == LatencyRise {

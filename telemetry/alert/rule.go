@@ -36,7 +36,7 @@ const (
 	LatencyRise      = "latency_rise"      // 95th percentile, likewise
 	ClientErrors     = "client_errors"     // share of 4xx except 401 and 429, minus that of up to a day before
 	AuthRise         = "auth_rise"         // share of 401, as a multiple of that of up to a day before
-	Attacks          = "attacks"           // attackers found and their refused requests, per minute
+	Attacks          = "attacks"           // requests that the firewall or a ban stops, and new bans, per minute
 	Bans             = "bans"              // addresses that the detector banned within ten minutes
 	CredentialBanned = "credential_banned" // 1 for a credential that the detector has banned
 	Bypass           = "bypass"            // seconds since an operator bypassed limits
@@ -148,6 +148,8 @@ type Measurements struct {
 	Signals []Signal                         // of all nodes, merged
 	pasts   map[time.Duration]*series.Report // what rises are compared with; key: Rule.Over
 	Partial bool                             // a node that is not known to be lost did not respond
+
+	Minute, Day series.Point // all requests of the last minute, and of the last 24 hours
 
 	Customers *Customers // nil: they were not counted
 	narrow    narrowFaults

@@ -41,7 +41,7 @@ type Alert struct {
 	// younger. 0: Value is not of requests.
 	Seconds int64 `json:"seconds,omitempty"`
 
-	// Of a rise: when it was first seen, and the share of 5xx or the 95th percentile in seconds before that.
+	// Of a rise: when it was first seen, and the share of its errors or the 95th percentile in seconds before that.
 	Began time.Time `json:"began,omitzero"`
 	Usual float64   `json:"usual,omitempty"`
 
@@ -110,7 +110,7 @@ func (r *Rule) next(was *Alert, labels map[string]string, s *Sample, now time.Ti
 		}
 		to(Pending)
 		next.Seen = now
-		if isRise(r.Kind) {
+		if isRise(r.Kind) || isRiseOf4xx(r.Kind) {
 			next.Began, next.Usual = now.Truncate(time.Second), s.Usual
 		}
 	}
@@ -149,16 +149,21 @@ func (r *Rule) evaluate(
 ) (complete bool) {
 	step := func(id string, labels map[string]string, s *Sample) *Alert {
 		a := r.next(known[id], labels, s, now)
-		if measured.Partial {
+		// The errors of a service that keeps crashing come in bursts, and hit all tenants.
+		mayPause := r.Kind == ErrorRise && labels["tenant"] == ""
+		if measured.Partial || mayPause {
 			a = keepPending(known[id], a, now)
 		}
 		next[id] = a
 		return a
 	}
 	var samples []Sample
-	if isRise(r.Kind) {
+	switch {
+	case isRise(r.Kind):
 		samples = r.rises(measured, known, now)
-	} else {
+	case isRiseOf4xx(r.Kind):
+		samples = r.riseOf4xx(measured, known[identify(r.Name, nil)], now)
+	default:
 		samples = r.samples(measured, baselineRate)
 	}
 	slices.SortFunc(samples, func(a, b Sample) int { // the worst first

@@ -3,6 +3,7 @@ package alert
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -20,6 +21,18 @@ func (a *Alert) Summary() string {
 		return text
 	}
 	return text + ", measured over " + duration(float64(a.Seconds))
+}
+
+// allClear describes an alert that has ended. It has no value, because that would be the last bad one.
+func (a *Alert) allClear() string {
+	var places []string
+	for _, name := range slices.Sorted(maps.Keys(a.Labels)) {
+		places = append(places, name+" "+a.Labels[name])
+	}
+	if len(places) == 0 {
+		return a.Title()
+	}
+	return a.Title() + " for " + strings.Join(places, ", ")
 }
 
 // began returns since when the fault is known, for people.

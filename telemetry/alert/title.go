@@ -17,7 +17,7 @@ var titles = map[string]string{
 	AuthRise:         "Invalid credentials are rising",
 	LimitViolations:  "Rate limit exceeded",
 	Bypass:           "Rate limits are still bypassed",
-	Attacks:          "Attacks are being stopped",
+	Attacks:          "Many requests are blocked",
 	Bans:             "Many automatic bans",
 	CredentialBanned: "Credential banned",
 	UpstreamDown:     "Upstream down",

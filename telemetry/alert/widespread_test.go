@@ -69,7 +69,7 @@ func TestWhichFailuresOfARoutePage(t *testing.T) {
 		"a written rule, one tenant":   {bug, map[string]string{ErrorRate: plainErrorRate}, page},
 		"a written rule, few failures": {few, map[string]string{ErrorRate: plainErrorRate}, page},
 		"only the threshold is new":    {bug, map[string]string{ErrorRate: "by route > 10% for 2m until < 2.5% for 2m"}, page},
-		"only the time is new":         {bug, map[string]string{ErrorRate: "by route > 5% for 3m until < 2.5% for 2m"}, page},
+		"only the time is new":         {bug, map[string]string{ErrorRate: "by route > 5% for 3m until < 2.5% for 2m"}, ticket + "; " + page},
 		"a written rule with the word": {bug, map[string]string{ErrorRate: "by route > 10% for 2m widespread"}, ticket},
 		"a rule of another name":       {bug, map[string]string{"mine": "error_rate by route > 5% for 2m severity page"}, "firing mine route=api"},
 		"no ticket is possible":        {bug, map[string]string{tenantErrors: "off"}, page},

@@ -411,7 +411,7 @@ func TestEachAlertFiresAndEnds(t *testing.T) {
 	calm()
 	testkit.Eventually(t, within, func() error { return a.wantLastWith("firing", "traffic_low", "of what is usual") })
 	a.sendUsual()
-	testkit.Eventually(t, within, func() error { return a.wantLastWith("resolved", "traffic_low", "of what is usual") })
+	testkit.Eventually(t, within, func() error { return a.wantLastWith("resolved", "traffic_low", "Unusually low traffic") })
 
 	// A silenced alert is shown, but causes no notification.
 	received := a.firings("upstream_down")

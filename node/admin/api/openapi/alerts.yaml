@@ -166,8 +166,8 @@ components:
         seconds: {type: integer, description: "How much time the requests cover that the value is of: the rule's period, or less while all nodes are younger."}
         since: {type: string, format: date-time, description: When this state began.}
         fired: {type: string, format: date-time}
-        began: {type: string, format: date-time, description: "Of error_rise and latency_rise: when the rise was first seen."}
-        usual: {type: number, description: "Of these: the share of 5xx, or the 95th percentile in seconds, before the rise."}
+        began: {type: string, format: date-time, description: "Of error_rise, latency_rise, client_errors and auth_rise: when the rise was first seen."}
+        usual: {type: number, description: "Of these: the share of errors, or the 95th percentile in seconds, before the rise."}
         ended: {type: string, format: date-time}
         seen: {type: string, format: date-time, description: When the rule was last evaluated for this alert.}
         silenced: {type: boolean}

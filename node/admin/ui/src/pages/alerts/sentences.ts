@@ -17,7 +17,7 @@ const measures: Record<string, readonly [subject: string, unit?: string]> = {
   limit_violations: ["the share of 429 responses{}"],
   budget: ["the spent share of a tenant's budget"],
   bypass: ["the age of a bypass"],
-  attacks: ["the number of attackers and their rejected requests per minute"],
+  attacks: ["the number of blocked requests and new bans per minute"],
   bans: ["the number of automatic bans within ten minutes"],
   certificate: ["the time until a certificate expires"],
   disk: ["the used share of a node's disk"],
