@@ -50,6 +50,7 @@ type scenario struct {
 	play   func(*site) // from the event on; nil: only the flows change
 	page   string      // a part of the summary of the one page; "": there must be none
 	shown  string      // a pattern for the output of that page's command; "": any
+	ticket string      // the rule of a ticket that must be sent; "": tickets are only logged
 }
 
 // withRelease returns a scenario of three nodes, and the same with a node of the last release that does not evaluate.
@@ -86,8 +87,23 @@ var (
 var scenarios = slices.Concat(
 	wrongCertificate.withRelease(), deniedByService.withRelease(), busyHang.withRelease(),
 	[]scenario{wrongCertificate.evaluatedByRelease(), deniedByService.evaluatedByRelease()},
+	[]scenario{crashLoop(5 * time.Second), crashLoop(15 * time.Second), crashLoop(25 * time.Second)},
 	ofOneVersion,
 )
+
+// crashLoop returns a scenario whose service crashes every 90 s, and is down for so long each time.
+func crashLoop(down time.Duration) scenario {
+	return scenario{
+		name: fmt.Sprint("the service crashes every 90s for ", down), layout: single, flows: []flow{many},
+		ticket: "error_rise",
+		play: func(s *site) {
+			for next := time.Duration(0); next < watched; next += 90 * time.Second {
+				s.at(next)
+				s.crash(down)
+			}
+		},
+	}
+}
 
 var ofOneVersion = []scenario{{
 	name: "a limit for each user is written for all callers", layout: three, flows: []flow{many},
@@ -178,7 +194,7 @@ func TestOnlyOutagesPage(t *testing.T) {
 					c.play(s)
 				}
 				s.at(watched)
-				s.judge(c.page, c.shown)
+				s.judge(c)
 			})
 		})
 	}
@@ -211,9 +227,16 @@ func (s *site) paste(command string) string {
 	return string(output)
 }
 
-func (s *site) judge(want, shown string) {
-	t, pages := s.t, s.pagesSoFar()
-	t.Logf("pages: %+v", pages)
+func (s *site) judge(c scenario) {
+	t := s.t
+	pages, tickets := s.sentSoFar("page"), s.sentSoFar("ticket")
+	t.Logf("sent: | %s | %s | %s |", c.name, brief(pages), brief(tickets))
+	t.Logf("pages: %+v\ntickets: %+v", pages, tickets)
+	isWanted := func(n notification) bool { return n.Rule == c.ticket && n.After > 0 }
+	if c.ticket != "" && !slices.ContainsFunc(tickets, isWanted) {
+		t.Errorf("want the ticket %s after the event:\n%s", c.ticket, s.sluice("alert", "list", "--all"))
+	}
+	want, shown := c.page, c.shown
 	if want == "" {
 		if len(pages) > 0 {
 			t.Error("somebody was paged without need")

@@ -56,12 +56,12 @@ type site struct {
 	wrong   testkit.Certificates // for another name
 	clients sync.WaitGroup
 
-	mu    sync.Mutex // guards pages
-	pages []page
+	mu   sync.Mutex // guards sent
+	sent []notification
 }
 
-// page is a notification that wakes somebody.
-type page struct {
+// notification is what the operator's receiver gets.
+type notification struct {
 	Status, Severity, Rule, Summary, Node string
 	After                                 time.Duration // since the event
 	Alerts                                []struct{ Command string }
@@ -123,28 +123,45 @@ func (s *site) edit(name string, value any) {
 }
 
 func (s *site) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
-	var p page
-	if err := json.NewDecoder(r.Body).Decode(&p); err != nil {
+	var n notification
+	if err := json.NewDecoder(r.Body).Decode(&n); err != nil {
 		s.t.Errorf("a notification cannot be read: %v", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if p.Severity == "page" {
-		p.After = time.Since(s.event).Round(time.Second)
-		s.pages = append(s.pages, p)
-	}
+	n.After = time.Since(s.event).Round(time.Second)
+	s.sent = append(s.sent, n)
 }
 
-func (s *site) pagesSoFar() []page {
+// sentSoFar returns the notifications of a severity.
+func (s *site) sentSoFar(severity string) []notification {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.Clone(s.pages)
+	return slices.DeleteFunc(slices.Clone(s.sent), func(n notification) bool { return n.Severity != severity })
+}
+
+// brief says in one line which rules have notified, and how many seconds after the event.
+func brief(sent []notification) string {
+	var parts []string
+	for _, n := range sent {
+		part := fmt.Sprintf("%s %.0f s", n.Rule, n.After.Seconds())
+		if n.Status != "firing" {
+			part += " (" + n.Status + ")"
+		}
+		parts = append(parts, part)
+	}
+	return cmp.Or(strings.Join(parts, ", "), "none")
 }
 
 // at waits until so long after the event.
 func (s *site) at(d time.Duration) { _ = wait.Sleep(s.t.Context(), time.Until(s.event.Add(d))) }
 
 func (s *site) fault(name string) { s.service.Client(s.t).Do(http.MethodPut, "/fault/"+name).Want(200) }
+
+// crash ends the service, which listens again after so long.
+func (s *site) crash(down time.Duration) {
+	s.service.Client(s.t).Do(http.MethodPut, fmt.Sprint("/crash/", down.Seconds())).Want(200)
+}
 
 // flow is the requests of some customers. Each has its own address.
 type flow struct {

@@ -2,6 +2,9 @@
 
 import asyncio
 import itertools
+import os
+import sys
+import time
 
 from fastapi import FastAPI, HTTPException
 
@@ -9,6 +12,9 @@ app = FastAPI()
 state = {"fault": "none"}
 calls = itertools.count(1)
 usual_errors = {0: 500, 70: 404, 140: 422}  # by the number of the call, modulo 200
+
+# After a crash, the service listens again at a fixed time, so that a slow start does not lengthen the fault.
+time.sleep(max(0, float(os.environ.get("BACK_AT", 0)) - time.time()))
 
 
 async def hang() -> None:
@@ -23,6 +29,12 @@ async def health() -> str:
 @app.put("/fault/{fault}")
 async def set_fault(fault: str) -> None:
     state["fault"] = fault
+
+
+@app.put("/crash/{seconds}")
+async def crash(seconds: float) -> None:
+    os.environ["BACK_AT"] = str(time.time() + seconds)
+    asyncio.get_running_loop().call_later(0.1, os.execv, sys.executable, sys.orig_argv)
 
 
 @app.get("/api/items")
