@@ -93,7 +93,10 @@ func TestIncident_OneTenantsEndpointGetsSlow(t *testing.T) {
 				time.Sleep(2500 * time.Millisecond)
 			}
 		})
-		p.judge(12*time.Minute, truth{cause: []string{"/orders/{id}", "initech"}, shown: []string{"/orders/", "initech"}})
+		// The tenant's ticket does not wait for that of the endpoint, which fires minutes later.
+		p.judge(12*time.Minute, truth{
+			cause: []string{"/orders/{id}", "initech"}, shown: []string{"/orders/", "initech"}, further: 1,
+		})
 	})
 }
 

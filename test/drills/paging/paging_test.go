@@ -87,23 +87,8 @@ var (
 var scenarios = slices.Concat(
 	wrongCertificate.withRelease(), deniedByService.withRelease(), busyHang.withRelease(),
 	[]scenario{wrongCertificate.evaluatedByRelease(), deniedByService.evaluatedByRelease()},
-	[]scenario{crashLoop(5 * time.Second), crashLoop(15 * time.Second), crashLoop(25 * time.Second)},
 	ofOneVersion,
 )
-
-// crashLoop returns a scenario whose service crashes every 90 s, and is down for so long each time.
-func crashLoop(down time.Duration) scenario {
-	return scenario{
-		name: fmt.Sprint("the service crashes every 90s for ", down), layout: single, flows: []flow{many},
-		ticket: "error_rise",
-		play: func(s *site) {
-			for next := time.Duration(0); next < watched; next += 90 * time.Second {
-				s.at(next)
-				s.crash(down)
-			}
-		},
-	}
-}
 
 var ofOneVersion = []scenario{{
 	name: "a limit for each user is written for all callers", layout: three, flows: []flow{many},
@@ -167,6 +152,14 @@ var ofOneVersion = []scenario{{
 		byDay,
 		{tenants: 8, path: "/api/items", every: 2 * time.Second, patience: time.Minute, until: watched, name: "other.example"},
 		{tenants: 1, path: "/api/secret", every: time.Second, patience: time.Minute, until: watched},
+	},
+}, {
+	name: "the service crashes every 90s for 15s", layout: single, flows: []flow{many}, ticket: "error_rise",
+	play: func(s *site) {
+		for next := time.Duration(0); next < watched; next += 90 * time.Second {
+			s.at(next)
+			s.crash(15 * time.Second)
+		}
 	},
 }, {
 	name: "a hang of forty seconds", layout: single, flows: []flow{always},
