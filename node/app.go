@@ -228,7 +228,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		Config: doc, Member: a.gossip, Gateway: a.gateway, Limits: a.limits, Upstreams: a.upstreams,
 		Drains: a.drains, LastSeen: a.lastSeen, Traffic: a.traffic, Bans: a.bans, Detector: a.detector,
 		Traces: traces, AccessLog: a.logs.access, LogFile: a.logs.flushedFile, Log: log, Store: a.policies.Store,
-		Replicated: a.replicated, Hits: a.ownHits, Shadows: shadows,
+		Replicated: a.replicated, Hits: a.ownHits, Shadows: shadows, PredecessorInFlight: chain.PredecessorInFlight,
 	}
 	a.cluster = view.NewCluster(shown)
 	a.tenancy = view.NewTenancy(shown)
@@ -247,6 +247,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		Chain: chain, DataDir: doc.Node.DataDir, Started: a.started, Log: log,
 		Parts: a.parts, Pause: a.prepareUpgrade, CheckRoom: a.checkRoom,
 		Streams: a.gateway.Streams().Count, EndStreams: a.gateway.Streams().EndAll, Stopping: a.markStopping,
+		InFlight: a.upstreams.InFlight,
 	})
 	chain.ImportEarly(a.parts(), log)
 	a.collect()

@@ -47,16 +47,16 @@ func (a *app) halfAreReady(ctx context.Context, has func(view.Basis) bool) bool 
 	return 2*ready >= nodes
 }
 
-var errNoKeys = errors.New("it has the keys of no issuer, and other nodes are ready with them")
+var (
+	errNoKeys     = errors.New("it has the keys of no issuer, and other nodes are ready with them")
+	errNoPolicies = errors.New("it has no policies, and other nodes are ready with them")
+)
 
-// yieldWithoutKeys keeps a process that has started without the keys of any issuer unready, for as long as half of the
-// nodes can take its traffic. The caller ends the condition "keys". It runs after the start, so that neither a service
+// yieldWithoutKeys keeps a process that has started without the keys of any issuer unready, whenever half of the nodes
+// can take its traffic. The caller ends the condition "keys" at last. It runs after the start, so that neither a service
 // manager nor an upgrade waits for it.
 func (a *app) yieldWithoutKeys(ctx context.Context) {
 	until := time.Now()
-	if a.chain.HasPredecessor() { // it is ready meanwhile, and may not know the members yet
-		until = until.Add(memberWait)
-	}
 	explain := sync.OnceFunc(func() { a.log.Error("this node stays unready: " + errNoKeys.Error()) })
 	for range wait.Poll(ctx, memberPoll) {
 		inUse, withKeys := a.keys.Count()
@@ -69,7 +69,7 @@ func (a *app) yieldWithoutKeys(ctx context.Context) {
 			a.health.Set("keys", errNoKeys)
 			until = time.Now().Add(memberWait)
 		case !joining && time.Now().After(until):
-			return
+			a.health.Set("keys", nil)
 		}
 	}
 }

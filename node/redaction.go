@@ -18,6 +18,9 @@ type redaction struct {
 
 	options   redact.Options // of the redactor in force
 	randomKey string         // it outlasts reloads, so that equal values keep equal hashes
+
+	// secretFields has those of all configurations so far, because requests in flight and clients still send them.
+	secretFields []string
 }
 
 var redactModes = map[string]redact.Mode{"mask": redact.Mask, "hash": redact.Hash, "drop": redact.Drop}
@@ -36,20 +39,24 @@ func newRedaction(doc *conf.Document) (*redaction, error) {
 // redactor, because a new one costs the captures in flight their bodies.
 func (r *redaction) prepare(doc *conf.Document) (commit func(), err error) {
 	c := &doc.Logs.Redact
-	fields := append(doc.SecretFields(), c.Fields...)
+	secret := slices.Concat(r.secretFields, doc.SecretFields())
+	slices.Sort(secret)
+	secret = slices.Compact(secret)
+	fields := slices.Concat(secret, c.Fields)
 	slices.Sort(fields)
 	options := redact.Options{
 		Mode: redactModes[c.Mode], HashKey: []byte(cmp.Or(c.Key.Reveal(), r.randomKey)),
 		Fields: slices.Compact(fields), Safe: c.Safe, Patterns: c.Patterns, Off: c.Off,
 	}
 	if reflect.DeepEqual(options, r.options) {
-		return func() {}, nil
+		return func() { r.secretFields = secret }, nil
 	}
 	redactor, err := redact.New(options)
 	if err != nil {
 		return nil, err
 	}
 	return func() {
+		r.secretFields = secret
 		r.options = options
 		r.Use(redactor)
 	}, nil

@@ -57,21 +57,27 @@ func (a *app) finishPolicies(ctx context.Context) error {
 		a.log.Error("this node stays unready: the database rejects its login, or other nodes reach it; check store.url")
 	})
 	explainPeers := sync.OnceFunc(func() {
-		a.log.Error("this node stays unready: it has no policies, and other nodes are ready with them")
+		a.log.Error("this node stays unready: " + errNoPolicies.Error())
 	})
 	denied := false // an outage that follows does not repair the login
+	wasReady := false
 	for range wait.Poll(ctx, memberPoll) {
 		denied = denied || a.policies.Store.Denied()
 		switch {
-		case !a.isUnreadyFor("policies"):
+		case a.policies.InForce(), !a.policies.Store.Configured():
+			a.health.Set("policies", nil)
 			return nil
-		case denied || a.anyReachesDatabase(ctx):
+		case !wasReady && (denied || a.anyReachesDatabase(ctx)):
 			explain()
 			until = time.Now().Add(memberWait)
 		case a.halfAreReady(ctx, func(b view.Basis) bool { return b.Policies }):
 			explainPeers()
 			until = time.Now().Add(memberWait)
-		case time.Now().After(until) && ctx.Err() == nil:
+			if wasReady { // the others are back
+				a.health.Set("policies", errNoPolicies)
+			}
+		case time.Now().After(until) && a.isUnreadyFor("policies") && ctx.Err() == nil:
+			wasReady = true
 			a.log.Warn("this node starts without policies: API keys get 503, and suspensions and address lists do not apply")
 			a.health.Set("policies", nil)
 		}

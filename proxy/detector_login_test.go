@@ -178,6 +178,9 @@ waf: {mode: "off", detector: {mode: enforce, brute_force: {count: 3}}}
 		{"/first/", "", []string{ended, "Authorization: EXPIRED"}, false},
 		{"/bearer/", "", []string{"Authorization: Bearer " + own}, false},
 		{"/sessions/", "", []string{"Cookie: seen=#; session=" + own}, false},
+		{"/bearer/", "", []string{"Authorization: JWT " + own}, false},
+		{"/sessions/", "", []string{`Cookie: session="Bearer ` + own + `"`}, false},
+		{"/sessions/", "", []string{"Cookie: session=Bearer%20" + own}, false},
 
 		{"/tokens/", "", []string{same + "#"}, true},
 		{"/open/login", "password=#", []string{same}, true},

@@ -103,7 +103,7 @@ func (g *Gateway) finish(req *request) {
 	if who.Tenant != "" && g.deps.LastSeen != nil {
 		limited := rec.Status == http.StatusTooManyRequests
 		switch who.Identity.Method {
-		case auth.MethodJWT, auth.MethodSession:
+		case auth.MethodJWT, auth.MethodSession, auth.MethodAuthorizer:
 			g.deps.LastSeen.NoteJWT(who.Tenant, who.Identity.Tier, req.head.Start, limited)
 		default:
 			g.deps.LastSeen.Note(who.Tenant, who.Identity.Tier, req.head.Start, limited)

@@ -76,8 +76,8 @@ time, apply does not overwrite that change, and fails.
 
 A tenant that the file names is replaced as a whole, with its limits and clients. But it keeps
 its suspension, raises, billing id and billing day when the file omits them; null removes one.
---prune also destroys the API keys, domains and credits of a tenant. One that has sent a JWT
-within a day must be suspended first.
+--prune also destroys the API keys, domains and credits of a tenant. One that has settings and
+has sent a JWT within a day needs a suspension if it leaves, or --force if it stays.
 
 With --dry-run it lists all that, and exits with 1 when there is a difference. An error exits with 1,
 too. With -o json, a difference prints the changes, and an error nothing on standard output.`
@@ -238,6 +238,17 @@ type change struct {
 	force            bool      // a tenant is deleted even if its JWTs would still be accepted
 }
 
+// hasOnlyRaises reports whether a tenant has no more settings than a raise or a lifted suspension leaves behind. A file
+// has no reason to name such a tenant, so its customer stays when it is pruned.
+func (c change) hasOnlyRaises() bool {
+	for name := range c.before {
+		if name != "raise" && name != "route_raises" && name != "limit_raises" {
+			return false
+		}
+	}
+	return true
+}
+
 // difference returns the changes in their order: first new and changed objects, then deletions in the
 // opposite order of kinds. So every tenant has its tier at any time.
 func difference(now *currentPolicies, want *policyFile, prune bool) []change {
@@ -314,14 +325,19 @@ func (c change) write(ctx context.Context, t *Target, dry bool, want *policyFile
 	}
 	switch {
 	case c.after == nil && dry && c.isTenant(): // only the call for several tenants has a dry run
-		if err := changeTenants(ctx, t, []change{c}, dry, want); statusOf(err) == http.StatusConflict {
+		err := changeTenants(ctx, t, []change{c}, dry, want)
+		if statusOf(err) == http.StatusConflict && !c.hasOnlyRaises() {
 			return err
 		}
 		return nil
 	case c.after == nil && dry:
 		return nil
 	case c.after == nil:
-		return t.Call(ctx, http.MethodDelete, withSwitch(c.path, "force", c.force), nil, nil, header...)
+		err := t.Call(ctx, http.MethodDelete, withSwitch(c.path, "force", c.force), nil, nil, header...)
+		if statusOf(err) == http.StatusConflict && c.isTenant() && c.hasOnlyRaises() {
+			return t.Call(ctx, http.MethodDelete, withSwitch(c.path, "force", true), nil, nil, header...)
+		}
+		return err
 	}
 	body := c.body(dry, want)
 	if strings.HasPrefix(c.name, "tiers.") && c.before["side_limits"] != nil {

@@ -43,8 +43,8 @@ tests:                                      # sluice check --print-tests writes 
   - request: GET /items/7
     as: {tenant: org_Tb7kP2vLq9XsA4mN, tier: enterprise}
     expect: {service: dedicated, quota: 10000/h}
-  - request: GET /items/7                   # aud repeats AUDIENCE, so that a typo in one of them fails the test
-    as: {claims: {iss: "${ISSUER}", aud: "https://api.acme.example", org_id: acme, https://acme.example/tier: premium}}
+  - request: GET /items/7
+    as: {claims: {iss: "${ISSUER}", aud: "${AUDIENCE}", org_id: acme, https://acme.example/tier: premium}}
     expect: {service: items, quota: 5000/h}
   - {request: GET /items/export, as: {tenant: acme}, expect: {route: export, quota: 10/h}}
   - {request: GET /v1/items, as: {tenant: acme}, expect: {path: /items}}

@@ -3,8 +3,10 @@ package reload
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"time"
 
@@ -31,13 +33,18 @@ type StartAudit interface {
 
 // recorded is the content of configuration.json.
 type recorded struct {
-	Format   int    `json:"format"`
-	Hash     string `json:"hash"`
-	Settings string `json:"settings"` // see [conf.Outline]
+	Format   int               `json:"format"`
+	Hash     string            `json:"hash"`
+	Settings string            `json:"settings"` // see [conf.Outline]
+	Files    map[string]string `json:"files"`    // the versions of the named files
 }
 
-func recordedOf(doc *conf.Document) recorded {
-	return recorded{Format: 1, Hash: doc.Hash(), Settings: conf.Outline(doc)}
+func recordedOf(doc *conf.Document, files Files) recorded {
+	versions := map[string]string{}
+	for name, v := range files.versions {
+		versions[name] = fmt.Sprintf("%x %d %d", v.sum, v.size, v.modifiedNS)
+	}
+	return recorded{Format: 1, Hash: doc.Hash(), Settings: conf.Outline(doc), Files: versions}
 }
 
 // readRecorded returns the zero value if the file is missing or damaged.
@@ -58,7 +65,10 @@ func (r *Reloader) remember() {
 	}
 	r.remembering.Lock()
 	defer r.remembering.Unlock()
-	if err := atomicfile.Write(r.recordedFile(), must.JSON(recordedOf(r.InForce())), 0o600); err != nil {
+	r.mu.Lock()
+	doc, files := r.inForce, r.filesInForce
+	r.mu.Unlock()
+	if err := atomicfile.Write(r.recordedFile(), must.JSON(recordedOf(doc, files)), 0o600); err != nil {
 		r.o.Log.Warn("the configuration is not remembered, so the next start may record its change again",
 			telemetry.KeyFile, r.recordedFile(), telemetry.KeyError, err)
 	}
@@ -69,8 +79,8 @@ func (r *Reloader) remember() {
 func (r *Reloader) RecordStart(ctx context.Context, audit StartAudit, started time.Time) (err error) {
 	doc, last := r.o.InForce, r.recorded
 	r.recorded = recorded{}
-	now := recordedOf(doc)
-	if last == now {
+	now := recordedOf(doc, r.o.Files)
+	if reflect.DeepEqual(last, now) {
 		return nil
 	}
 	if last.Hash == "" {
@@ -78,7 +88,11 @@ func (r *Reloader) RecordStart(ctx context.Context, audit StartAudit, started ti
 			return err
 		}
 	}
-	changes := conf.OutlineChanges(last.Settings, now.Settings)
+	edited := slices.DeleteFunc(slices.Clone(r.o.Files.named), func(file conf.NamedFile) bool {
+		was, known := last.Files[file.Name]
+		return !known || was == now.Files[file.Name]
+	})
+	changes := append(conf.OutlineChanges(last.Settings, now.Settings), changesOf(edited, doc)...)
 	isChange := last.Hash != "" && (last.Hash != now.Hash || len(changes) > 0)
 	// Nodes that lose their disks need a first entry to compare with.
 	isFirst := last.Hash == "" && audit.OutlivesNodes()

@@ -49,7 +49,7 @@ func (a *sharedAudit) start(t *testing.T, dir, settings string, want int) *Reloa
 		t.Fatal(problems)
 	}
 	r := New(Options{
-		File: path, DataDir: dir, Log: slog.New(slog.DiscardHandler), InForce: doc,
+		File: path, DataDir: dir, Log: slog.New(slog.DiscardHandler), InForce: doc, Files: ReadFiles(doc.Sources()),
 		Apply: func(*conf.Document) conf.Problems { return nil },
 	})
 	had := len(a.entries)
@@ -89,6 +89,21 @@ func TestAStartRecordsEachChangeOnce(t *testing.T) {
 	audit.down = false
 	audit.start(t, dir, largeQuota, 1)
 	audit.start(t, dir, largeQuota+"listeners: [{address: ':8081'}]\n", 1) // the hash leaves addresses out
+}
+
+func TestAStartRecordsTheEditOfANamedFile(t *testing.T) {
+	audit, dir := &sharedAudit{ownDisk: true}, t.TempDir()
+	const settings = "waf: {rules: [own.conf]}\n"
+	rules := filepath.Join(dir, "own.conf")
+	save(t, rules, "# none yet\n")
+	audit.start(t, dir, settings, 0)
+	audit.start(t, dir, settings, 0)
+	save(t, rules, "SecRuleRemoveById 942100\n")
+	audit.start(t, dir, settings, 1)
+	if after := string(audit.entries[0].After); !strings.Contains(after, "own.conf (edited)") {
+		t.Errorf("the entry has %s", after)
+	}
+	audit.start(t, dir, settings, 0)
 }
 
 func TestAStartRecordsANewSecretWithoutItsValue(t *testing.T) {

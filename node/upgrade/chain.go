@@ -32,6 +32,7 @@ type Chain struct {
 	predecessor      hello
 	early            map[string][]byte // the early parts of its state
 	streamCounts     atomic.Pointer[map[string]int]
+	inFlight         atomic.Pointer[map[string]map[string]int]
 	tookOver         chan struct{} // closed when this process has taken over and can respond to the predecessor's requests
 	predecessorEnded atomic.Bool   // the predecessor process has ended
 	messages         atomic.Uint64 // counts what the predecessor has sent while it drains
@@ -260,6 +261,10 @@ func (c *Chain) ServePredecessor(
 			if err == nil {
 				c.streamCounts.Store(&n)
 			}
+		case msgInFlight:
+			var n map[string]map[string]int
+			err = json.Unmarshal(content, &n)
+			c.inFlight.Store(&n)
 		case msgPart:
 			err = takePart(content, restoreMore)
 		case msgAgain:
@@ -271,6 +276,7 @@ func (c *Chain) ServePredecessor(
 	}
 	c.predecessorEnded.Store(true)
 	c.streamCounts.Store(nil)
+	c.inFlight.Store(nil)
 	log.Info("the predecessor has ended", "predecessor", c.predecessor.PID)
 	return nil
 }
@@ -309,6 +315,14 @@ func (c *Chain) EndStreams(generation int) (configapi.Drained, bool, error) {
 		return d, true, fmt.Errorf("process %d cannot be reached: %w", d.PID, err)
 	}
 	return d, true, nil
+}
+
+// PredecessorInFlight returns how many requests the predecessor still has at an upstream of a service.
+func (c *Chain) PredecessorInFlight(service, url string) int {
+	if n := c.inFlight.Load(); n != nil {
+		return (*n)[service][url]
+	}
+	return 0
 }
 
 // PredecessorStreams returns the streams that the predecessor still has, or nil when it has ended.

@@ -21,7 +21,8 @@
 //	request    during the drain        ──▶
 //	                                   ◀── response
 //	may end from here on               ◀── serves  the service manager knows, too
-//	streams, part…  its late counts    ──▶
+//	streams, in flight                 ──▶
+//	part…  its late counts             ──▶
 //	                                   ◀── end     end your streams now
 //	                                   ◀── hurry   another upgrade waits for your end
 //	                                   ◀── stops   the node is not ready any more

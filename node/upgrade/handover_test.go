@@ -59,7 +59,7 @@ func newTestUpgrader(t *testing.T, generation int) *Upgrader {
 	return New(Options{
 		Chain: &Chain{Generation: generation}, DataDir: t.TempDir(), Log: slog.New(slog.DiscardHandler),
 		Streams: func() map[string]int { return nil }, EndStreams: func() {},
-		CheckRoom: func(int) error { return nil },
+		InFlight: func() map[string]map[string]int { return nil }, CheckRoom: func(int) error { return nil },
 	})
 }
 

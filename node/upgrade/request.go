@@ -45,7 +45,7 @@ func Request(ctx context.Context, w io.Writer, doc *conf.Document, pid int) (*At
 		}
 		if ticket > 0 {
 			if a, done := now.attemptFor(ticket); done {
-				return &a, a.report(w, doc)
+				return &a, a.report(w)
 			}
 			if now.Queued != "" && now.Queued != reported {
 				reported = now.Queued
@@ -93,14 +93,14 @@ func VariablesOf(pid int) func(string) (string, bool) {
 }
 
 // report prints the result of an attempt, or returns it as an error.
-func (a Attempt) report(w io.Writer, doc *conf.Document) error {
+func (a Attempt) report(w io.Writer) error {
 	if !a.OK && a.Reason == reasonStopping {
 		return fmt.Errorf("upgrade rejected: process %d (%s) is stopping", a.From, a.FromVersion)
 	}
 	if !a.OK {
 		return fmt.Errorf("upgrade failed: %s\nprocess %d (%s) goes on", a.Reason, a.From, a.FromVersion)
 	}
-	fmt.Fprintf(w, "upgraded: process %d (%s) serves as generation %d, ready after %d ms; process %d (%s) finishes what it has, at most %v\n",
-		a.To, a.ToVersion, a.Generation, a.TookMS, a.From, a.FromVersion, DrainLimit(doc))
+	fmt.Fprintf(w, "upgraded: process %d (%s) serves as generation %d, ready after %d ms; process %d (%s) finishes what it has\n",
+		a.To, a.ToVersion, a.Generation, a.TookMS, a.From, a.FromVersion)
 	return nil
 }

@@ -314,12 +314,16 @@ func (s *Successor) abort() error {
 	return errors.Join(errs...)
 }
 
-// ReportStreams reports this process's remaining streams to the successor until ctx ends.
+// ReportStreams reports this process's remaining streams and requests to the successor until ctx ends.
 func (s *Successor) ReportStreams(ctx context.Context) {
 	// If the successor hangs, the socket fills up. That must not keep this process from ending.
 	defer context.AfterFunc(ctx, func() { _ = s.wire.conn.SetWriteDeadline(time.Now().Add(stallTimeout)) })()
 	for range wait.Poll(ctx, 500*time.Millisecond) {
-		if err := s.wire.sendJSON(msgStreams, s.upgrader.o.Streams()); err != nil {
+		err := s.wire.sendJSON(msgStreams, s.upgrader.o.Streams())
+		if err == nil {
+			err = s.wire.sendJSON(msgInFlight, s.upgrader.o.InFlight())
+		}
+		if err != nil {
 			s.upgrader.o.Log.Debug("the remaining streams cannot be reported to the successor", telemetry.KeyError, err)
 			return
 		}

@@ -47,7 +47,8 @@ type Options struct {
 	// CheckRoom returns an error if a successor that is ready has too little memory to serve beside this process.
 	CheckRoom func(pid int) error
 
-	Streams    func() map[string]int // the open streams, by kind
+	Streams    func() map[string]int            // the open streams, by kind
+	InFlight   func() map[string]map[string]int // the requests, by service and upstream
 	EndStreams func()
 	Stopping   func() // is called when the successor stops while this process drains
 }

@@ -29,6 +29,7 @@ const (
 	msgRequest  = 'q'
 	msgResponse = 'a'
 	msgStreams  = 's'
+	msgInFlight = 'i' // the predecessor's requests, by service and upstream
 	msgAgain    = 'u' // another upgrade was requested
 	msgEnd      = 'e' // the predecessor ends its streams now
 	msgServes   = 'v' // the successor accepts connections, and the pid file and the service manager know it

@@ -57,6 +57,9 @@ type Deps struct {
 	AccessLog  *telemetry.AccessLog
 	LogFile    func(log string) string // it may wait briefly for the newest lines; "": no file
 	Log        *slog.Logger
+
+	// PredecessorInFlight returns the requests that the process before an upgrade still has at an upstream.
+	PredecessorInFlight func(service, url string) int
 }
 
 // NewCluster returns the view of the cluster.

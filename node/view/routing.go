@@ -57,7 +57,13 @@ func NewRouting(d *Deps) *Routing {
 	r.topic = query.Add(d.Member, query.Options[servicesRequest, servicesResponse]{
 		Name: "services",
 		Local: func(context.Context, *servicesRequest) *servicesResponse {
-			return &servicesResponse{d.Upstreams.Status(), d.Gateway.Capacities(), d.Gateway.Holders(maxHolders)}
+			services := d.Upstreams.Status()
+			for _, s := range services {
+				for i := range s.Endpoints {
+					s.Endpoints[i].Inflight += d.PredecessorInFlight(s.Name, s.Endpoints[i].URL)
+				}
+			}
+			return &servicesResponse{services, d.Gateway.Capacities(), d.Gateway.Holders(maxHolders)}
 		},
 	})
 	d.Drains.Watch(func(drains []configapi.Drain) {

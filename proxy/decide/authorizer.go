@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -150,12 +151,14 @@ func (d *Decision) PresentedOnlyJWTs() bool {
 // minSignatureBytes is the length of 128 bits in base64url. No algorithm of RFC 7518 has a shorter signature or tag.
 const minSignatureBytes = 22
 
-// isJWT reports whether value has the form of a signed or an encrypted JWT, alone or after Bearer. It allows nothing
-// beside the token, where a lenient authorizer could find a guess.
+// beforeJWT matches the schemes that frameworks put before a token, also as a cookie encodes them.
+var beforeJWT = regexp.MustCompile(`(?i)^(Bearer|JWT|Token)( |%20)`)
+
+// isJWT reports whether value has the form of a signed or an encrypted JWT, alone or after a scheme. It allows nothing
+// else beside the token, where a lenient authorizer could find a guess.
 func isJWT(value string) bool {
-	if scheme, token, ok := strings.Cut(value, " "); ok && strings.EqualFold(scheme, "Bearer") {
-		value = token
-	}
+	value = strings.Trim(value, `"`)
+	value = value[len(beforeJWT.FindString(value)):]
 	const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_."
 	dots := strings.Count(value, ".")
 	signature := value[strings.LastIndexByte(value, '.')+1:]

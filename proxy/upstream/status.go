@@ -63,6 +63,21 @@ func (r *Registry) Status() []ServiceStatus { return r.statusOf(func(*Service) b
 // tens of thousands of these.
 func (r *Registry) NotableStatus() []ServiceStatus { return r.statusOf((*Service).isNotable) }
 
+// InFlight returns the exchanges in flight by service and URL, for the services that have some.
+func (r *Registry) InFlight() map[string]map[string]int {
+	isBusy := func(s *Service) bool {
+		return slices.ContainsFunc(s.endpoints(), func(m member) bool { return m.inflight() > 0 })
+	}
+	all := map[string]map[string]int{}
+	for _, s := range r.statusOf(isBusy) {
+		all[s.Name] = map[string]int{}
+		for _, e := range s.Endpoints {
+			all[s.Name][e.URL] = e.Inflight
+		}
+	}
+	return all
+}
+
 func (s *Service) isNotable() bool {
 	hasFailed := func(m member) bool { return m.failures.Load()+m.faults.Load() > 0 || m.state.unreachable.Load() }
 	return !s.discovered || s.health != nil || slices.ContainsFunc(s.listed(), hasFailed)

@@ -109,7 +109,7 @@ func (t *Tenants) Note(name, tier string, at time.Time, limited bool) {
 	t.note(name, tier, at.Unix(), limited)
 }
 
-// NoteJWT is [Tenants.Note] for a request that a JWT has authenticated.
+// NoteJWT is [Tenants.Note] for a request that a JWT, a login session or an authorizer has authenticated.
 func (t *Tenants) NoteJWT(name, tier string, at time.Time, limited bool) {
 	now := at.Unix()
 	known := t.note(name, tier, now, limited)

@@ -39,8 +39,13 @@ func (i *Issuer) findTenant(token *auth.Unverified) {
 			"sluice tenant set TENANT --add-client CLIENT")
 	default:
 		i.TenantClaim = "sub"
-		i.note("No claim is sure to name an organization, so EACH USER IS A TENANT with a quota of their own. If " +
-			"your customers are organizations, log in through one, and run init again with that token and --force.")
+		cure := " If your customers are organizations, log in through one, and run init again with that token and --force."
+		if ofDirectory { // each token of that issuer would give the same result
+			cure = ""
+		}
+		i.note("No claim is sure to name an organization, so EACH USER IS A TENANT with a quota of their own.%s", cure)
+		i.note(`So ADMIN_ORG is the sub of one person. ` +
+			`For more staff, give the admin routes allow: 'tenant in ["SUB", "SUB"]'`)
 	}
 
 	others := slices.Concat(known, custom, tenantLikeClaims(token))

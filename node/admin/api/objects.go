@@ -139,7 +139,8 @@ func StoreError(kind string, now store.Object, id string, err error) error {
 		return Unavailable(store.Explain(err))
 	case errors.Is(err, store.ErrNotShared):
 		return Unavailable("Nothing was changed, because another node of the cluster uses another database, and would " +
-			"not apply the change. Set store.url to one that all nodes share, such as PostgreSQL.")
+			"not apply the change. Set store.url to one that all nodes share, such as PostgreSQL. " +
+			"Until then, a ban stops a key or a tenant on all nodes: see sluice ban create.")
 	case errors.Is(err, store.ErrNoDatabase):
 		return Unavailable(NoDatabase +
 			" Set store.url to one that all nodes of the cluster share, such as PostgreSQL.")

@@ -134,6 +134,11 @@ func checkLastDrain(c *api.Call, d *Drain, all []Service, routes []Route) error 
 	if use.instead != nil {
 		warn("With all endpoints of %s drained, the callers of its splits get %s.", d.Service, api.Listed(use.instead))
 	}
+	for _, name := range use.instead {
+		if !serviceNamed(all, name).Checked {
+			warn("%s has no health check, so see in sluice service list whether it responds.", name)
+		}
+	}
 	if use.byName {
 		warn("The tenants of service_for still reach all endpoints of %s.", d.Service)
 	}

@@ -21,6 +21,7 @@ func TestTheLastEndpointIsDrainedOnlyIfOthersTakeItsRequests(t *testing.T) {
 		want   string
 	}{
 		{[]Route{split}, "healthy", "the callers of its splits get items."},
+		{[]Route{split}, "healthy", "items has no health check"},
 		{[]Route{split, pinned}, "healthy", "service_for still reach"},
 		{[]Route{mirrored}, "healthy", ""},
 		{[]Route{split}, "ejected", "has no healthy endpoint on gw-2."},

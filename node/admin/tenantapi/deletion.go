@@ -16,11 +16,11 @@ func (g *Group) checkDeletions(c *api.Call, changes []store.TenantChange) (serve
 	}
 	ctx := c.R.Context()
 	served = g.SentJWT(ctx, ids)
-	sent := "a JWT"
+	sent := "a JWT or another token"
 
 	// A node forgets its tenants when it restarts. Usage lasts, but only tells API keys from other credentials.
-	auth := &g.InForce().Auth
-	acceptsJWTs := len(auth.Issuers)+len(auth.Logins) > 0
+	doc := g.InForce()
+	acceptsJWTs := len(doc.Auth.Issuers)+len(doc.Auth.Logins)+len(doc.Authorizers) > 0
 	if acceptsJWTs && g.ServedWithoutKey != nil {
 		for _, id := range ids {
 			if !slices.Contains(served, id) && g.ServedWithoutKey(ctx, id) {
@@ -33,8 +33,8 @@ func (g *Group) checkDeletions(c *api.Call, changes []store.TenantChange) (serve
 		return served, nil
 	}
 	return nil, api.Conflict(api.Listed(served) + " sent " + sent + " within the last day. A deletion revokes only " +
-		"API keys, so its JWTs would still be accepted, without the tenant's own limits. Suspend the tenant first " +
-		"(sluice tenant suspend), which outlasts the deletion. To delete it and keep serving it, " +
+		"API keys, so its JWTs would still be accepted, without the tenant's own limits. If the customer leaves, " +
+		"suspend the tenant first (sluice tenant suspend), which outlasts the deletion. If it stays, " +
 		"add --force (in the API, force=true).")
 }
 

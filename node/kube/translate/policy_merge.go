@@ -152,7 +152,19 @@ func (r *routeTranslation) merge(c chain, name string, rule *object.Rule) effect
 		e.route.Limit = copyOf(l)
 		e.route.Limit.Cost = &conf.Cost{Each: 1} // or cost: 0 of a route would evade the limit
 	}
+	if enforced["limit"] == nil && m.optsOutOfLimit(c, &e.route) {
+		e.route.Limit = copyOf(e.route.Limit)
+		e.route.Limit.Cost = new(conf.Cost)
+	}
 	return e
+}
+
+// optsOutOfLimit reports whether a narrower policy than that of the default limit has cost: 0. Such a limit is not the
+// route's own, and a policy cannot write limit: none.
+func (m *merger) optsOutOfLimit(c chain, route *conf.Route) bool {
+	cost, limit := slices.Index(c.defaults, m.setBy["cost"]), slices.Index(c.defaults, m.setBy["limit"])
+	isFree := route.Cost.Each == 0 && route.Cost.From == ""
+	return isFree && cost >= 0 && cost < limit && route.Limit != nil && route.Limit.Cost == nil
 }
 
 // addDefaults adds the defaults of a policy that no earlier one has set.

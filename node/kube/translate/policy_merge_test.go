@@ -92,6 +92,24 @@ func TestNothingOfARouteUndoesAnOverride(t *testing.T) {
 	c.wantStatus("RoutePolicy app/r", "Programmed=False/Overridden")
 }
 
+func TestAFreeRouteOptsOutOfOnlyAWiderPolicysLimit(t *testing.T) {
+	for _, test := range []struct {
+		gateway, route string
+		want           int64
+	}{
+		{"defaults: {limit: {requests: 5}}", "cost: 0", 0},
+		{"defaults: {limit: {requests: 5}}", "cost: 0, limit: {requests: 7}", 1},
+		{"defaults: {cost: 0}", "limit: {requests: 7}", 1},
+		{"defaults: {cost: 0, limit: {requests: 5}}", "timeout: 1s", 1},
+	} {
+		c := newCluster(t, httpRoute("app/r", "timeouts: {request: 1h}"),
+			policy("app/g", onGateway, test.gateway), policy("app/r", onRoute, test.route))
+		if got := c.route("GET h/").LimitCost().Each; got != test.want {
+			t.Errorf("%+v: the limit counts %d", test, got)
+		}
+	}
+}
+
 func (c *cluster) policyMessages(name string) (text string) {
 	for _, x := range c.store.Get(keyOf("RoutePolicy " + name)).(*object.RoutePolicy).Ancestors[0].Conditions {
 		text += x.Message

@@ -44,6 +44,10 @@ func TestANewNodeIsUnreadyWithoutTheKeysThatOthersHave(t *testing.T) {
 				wantCommand(t, old, 0, "", "drain")
 			}
 			cli.Says(t, 0, []string{"The node is ready"}, "status", "--ready", "-c", fresh.Config)
+			if end == "the other node stops" {
+				old.Start() // with the keys on its disk
+				cli.Says(t, 1, []string{reason}, "status", "--ready", "-c", fresh.Config)
+			}
 		})
 	}
 }

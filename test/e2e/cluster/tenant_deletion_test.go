@@ -36,8 +36,8 @@ func TestATenantWithJWTsIsDeletedOnlyWhenSuspendedOrByForce(t *testing.T) {
 	must.Do(os.WriteFile(file, []byte("tenants: {}"), 0o600))
 	prune := "config apply --prune -f " + file
 
-	const refusal = "Suspend the tenant first"
-	cli.Says(t, 1, []string{"acme sent a JWT within"}, append(strings.Fields(prune), "--dry-run", "-c", asked.Config)...)
+	const refusal = "suspend the tenant first"
+	cli.Says(t, 1, []string{"acme sent a JWT or another token within"}, append(strings.Fields(prune), "--dry-run", "-c", asked.Config)...)
 	wantCommand(t, asked, 1, refusal, "tenant delete acme")
 	wantCommand(t, asked, 1, refusal, prune)
 	wantCommand(t, asked, 0, "", "tenant set idle --create --notes n")
@@ -54,6 +54,14 @@ func TestATenantWithJWTsIsDeletedOnlyWhenSuspendedOrByForce(t *testing.T) {
 		wantCommand(t, asked, 0, "are still accepted", line+" --force")
 		wantCommand(t, asked, 0, "", "tenant set acme --create --notes n")
 	}
+
+	// A lifted suspension leaves empty settings, which no file names.
+	wantCommand(t, asked, 0, "", "tenant delete acme --force")
+	wantCommand(t, asked, 0, "", "tenant suspend acme --reason unpaid")
+	wantCommand(t, asked, 0, "", "tenant resume acme")
+	wantCommand(t, asked, 1, "1 to change", prune+" --dry-run")
+	wantCommand(t, asked, 0, "are still accepted", prune)
+
 	wantCommand(t, asked, 0, "", "tenant suspend acme --reason left")
 	wantCommand(t, asked, 0, "the suspension of acme holds", "tenant delete acme")
 	testkit.Await(t, "the suspension", func() bool {

@@ -223,6 +223,18 @@ func TestInitsAdviceAboutItsFileCanBeFollowed(t *testing.T) {
 	client.Get("/orgs/1/admin/a", testkit.Bearer(token)).Want(http.StatusForbidden)
 }
 
+func TestInitsAdviceAdmitsSeveralStaffWhereEachUserIsATenant(t *testing.T) {
+	t.Parallel()
+	f := newInitFolder(t)
+	expect.Parts(t, f.must(f.token(), "init", f.service, "--token", "-"), `allow: 'tenant in ["SUB", "SUB"]'`)
+	f.edit("api.yaml", `allow: 'tenant == .*'`, `allow: 'tenant in ["ada", "bob"]'`)
+	client := f.serve().Client(t)
+	for user, want := range map[string]int{"ada": http.StatusOK, "bob": http.StatusOK, "eve": http.StatusForbidden} {
+		token := f.token(tokenClaims{"sub": user, "permissions": []string{"platform:admin"}})
+		client.Get("/admin/a", testkit.Bearer(token)).Want(want)
+	}
+}
+
 func TestAMisspeltAdminRouteFailsTheTestsOfInit(t *testing.T) {
 	t.Parallel()
 	f := newInitFolder(t)

@@ -126,7 +126,7 @@ func TestEnvironmentsShareNoSecret(t *testing.T) {
 	c := copyExample(t)
 	c.setIssuer(liveIssuer + liveAudience)
 	c.mustRun(`./prepare; cp -r machines first; mkdir other; cp environment other; cp environment staging
-		sed /^REDIS_IP=/d environment >environment.staging`)
+		sed 's/^REDIS_IP=.*/REDIS_IP=/; s/live/staging/' environment >environment.staging`)
 	for _, file := range []string{"environment.staging", "environment.absent", "other/environment", "staging"} {
 		if out, err := c.run("./prepare " + file); err == nil { // the first has no certificate yet
 			t.Errorf("prepare takes %s, and prints %q", file, out)
@@ -141,6 +141,33 @@ func TestEnvironmentsShareNoSecret(t *testing.T) {
 		if shared := c.mustRun(secrets + " | grep -rlFf - machines.staging || true"); shared != "" {
 			t.Errorf("these files have the output of %s:\n%s", secrets, shared)
 		}
+	}
+}
+
+func TestPrepareRejectsAnEnvironmentThatWouldMislead(t *testing.T) {
+	t.Parallel()
+	c := copyExample(t)
+	c.setIssuer(liveIssuer + liveAudience)
+	c.mustRun("touch api.staging.pem api-key.staging.pem api.production-us.pem api-key.production-us.pem")
+	for edit, want := range map[string]string{
+		"":                                  "production would accept this environment's tokens",
+		"s/live/staging/; /^REDIS_IP=/d":    "REDIS_IP is missing",
+		"s/live/staging/; s/^ISS/export &/": "systemd ignores lines with export",
+	} {
+		out, err := c.run("sed '" + edit + "' environment >environment.staging; ./prepare environment.staging")
+		if err == nil || !strings.HasPrefix(out, want) {
+			t.Errorf("after %q, prepare prints %q, %v; want %q", edit, out, err, want)
+		}
+		c.mustRun("test ! -e machines.staging")
+	}
+	c.mustRun("cp environment environment.production-us; ./prepare environment.production-us")
+
+	// A file with only the operator's own secret gets the others, too.
+	c.mustRun(`mkdir machines; printf ALERT_WEBHOOK=https://a.example >machines/secrets; ./prepare
+		grep -qx ALERT_WEBHOOK=https://a.example machines/secrets; grep -q '^DB_PASSWORD=.' machines/secrets`)
+	out, err := c.run(`sed -i 's/^include:.*/include: api.yaml/' sluice.yaml; touch api-billing.yaml; ./prepare`)
+	if err == nil || !strings.HasPrefix(out, "sluice.yaml lacks api-billing.yaml") {
+		t.Errorf("prepare prints %q, %v; want an error about include", out, err)
 	}
 }
 

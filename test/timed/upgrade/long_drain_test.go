@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -83,6 +84,10 @@ func TestRequestsOutlastTheDefaultDrainTimeout(t *testing.T) {
 	if !gateways.Running(g.PID()) {
 		t.Error("the old process has ended before its last download")
 	}
+	testkit.Await(t, "the list has the old process's download in flight", func() bool {
+		list, _ := cli.Combined(t, "service", "list", "-c", g.Config)
+		return regexp.MustCompile(`endless +\S+ +healthy +1 `).MatchString(list)
+	})
 	gateways.Upgrade(t, g)
 	if err := <-endlessDownload; err == nil {
 		t.Error("a download that was cut off seems complete")

@@ -6916,7 +6916,7 @@ export interface components {
         Alert: {
             /**
              * Format: date-time
-             * @description Of error_rise and latency_rise: when the rise was first seen.
+             * @description Of error_rise, latency_rise, client_errors and auth_rise: when the rise was first seen.
              */
             began?: string;
             /** @description The rule of another alert that explains this one. Receivers are notified only of that one. */
@@ -6982,7 +6982,7 @@ export interface components {
             title: string;
             /** @description The page with more details, if admin.url is set. */
             url?: string;
-            /** @description Of these: the share of 5xx, or the 95th percentile in seconds, before the rise. */
+            /** @description Of these: the share of errors, or the 95th percentile in seconds, before the rise. */
             usual?: number;
             /** @description The last value that did not end the alert. Shares are written as 0.05, times in seconds, and other values as counted. */
             value: number;
