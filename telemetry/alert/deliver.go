@@ -166,7 +166,7 @@ func (e *Evaluator) notification(
 		for _, a := range slices.SortedFunc(slices.Values(alerts), byLabels) {
 			v := e.view(c, a, silences, found)
 			if a.State == Resolved {
-				v.Summary = v.allClear()
+				v.Summary = v.news()
 			}
 			v.Summary = c.summaryText(&v)
 			n.Alerts = append(n.Alerts, v)

@@ -197,7 +197,7 @@ func (e *Evaluator) write(id string, was, next *Alert, now time.Time, c *Config)
 				level = slog.LevelDebug
 			}
 			e.o.Log.Log(context.Background(), level, "alert",
-				"rule", next.Rule, "state", string(next.State), "summary", c.configured(next).Summary())
+				"rule", next.Rule, "state", string(next.State), "summary", c.configured(next).news())
 		}
 	}
 	if err != nil {

@@ -24,8 +24,8 @@ func (r *Rule) riseOf4xx(m *Measurements, was *Alert, now time.Time) []Sample {
 	isComparable := min(m.Minute.Requests(), before.Requests()) >= leastCompared
 	if was.keepsUsual(now) {
 		usual = was.Usual
-		// Few requests, as after a restart, do not show that a fault is over.
-		isComparable = was.isFiring() || m.Minute.Requests() >= leastCompared
+		// Few requests, as after a restart, do not show that a fault is over. Nor does one of them show that it is back.
+		isComparable = was.State == Firing || m.Minute.Requests() >= leastCompared
 	}
 	if !isComparable {
 		return nil

@@ -82,3 +82,15 @@ func TestARiseOf4xxKeepsItsBaseline(t *testing.T) {
 		}
 	}
 }
+
+func TestAStray404OnAQuietSiteDoesNotReviveARise(t *testing.T) {
+	good := responses(200, 0, 0, 0)
+	p := newPlatform(t, 1)
+	m := minuteAfter(good, responses(0, 200, 0, 0))
+	p.o.Measure = func(context.Context, Periods) *Measurements { return m }
+	p.expect(t, 2*time.Minute, "firing client_errors ")
+	m = minuteAfter(good, responses(6, 0, 0, 0))
+	p.expect(t, time.Minute)
+	m = minuteAfter(good, responses(6, 1, 0, 0))
+	p.expect(t, 6*time.Minute, "resolved client_errors ")
+}

@@ -23,8 +23,12 @@ func (a *Alert) Summary() string {
 	return text + ", measured over " + duration(float64(a.Seconds))
 }
 
-// allClear describes an alert that has ended. It has no value, because that would be the last bad one.
-func (a *Alert) allClear() string {
+// news is Summary for a message about a change. That of an alert that has ended has no value, because it would be the
+// last bad one.
+func (a *Alert) news() string {
+	if a.State != Resolved {
+		return a.Summary()
+	}
 	var places []string
 	for _, name := range slices.Sorted(maps.Keys(a.Labels)) {
 		places = append(places, name+" "+a.Labels[name])
