@@ -14,7 +14,7 @@ calls = itertools.count(1)
 usual_errors = {0: 500, 70: 404, 140: 422}  # by the number of the call, modulo 200
 
 # After a crash, the service listens again at a fixed time, so that a slow start does not lengthen the fault.
-time.sleep(max(0, float(os.environ.get("BACK_AT", 0)) - time.time()))
+time.sleep(max(0, float(os.environ.get("BACK_AT", "0")) - time.time()))
 
 
 async def hang() -> None:
