@@ -12,6 +12,8 @@ const (
 	leastCompared = 20
 	// leastUnauthenticated is how many 401s in a minute always count as usual.
 	leastUnauthenticated = 5
+	// leastReviving is how many 4xx in a quiet minute show that a fault is back, and not just a stray request.
+	leastReviving = 5
 )
 
 func isRiseOf4xx(kind string) bool { return kind == ClientErrors || kind == AuthRise }
@@ -24,8 +26,9 @@ func (r *Rule) riseOf4xx(m *Measurements, was *Alert, now time.Time) []Sample {
 	isComparable := min(m.Minute.Requests(), before.Requests()) >= leastCompared
 	if was.keepsUsual(now) {
 		usual = was.Usual
-		// Few requests, as after a restart, do not show that a fault is over. Nor does one of them show that it is back.
-		isComparable = was.State == Firing || m.Minute.Requests() >= leastCompared
+		// Few requests, as after a restart, do not show that a fault is over.
+		mayBeBack := was.isFiring() && r.countOf4xx(&m.Minute) >= leastReviving
+		isComparable = was.State == Firing || mayBeBack || m.Minute.Requests() >= leastCompared
 	}
 	if !isComparable {
 		return nil
@@ -37,11 +40,14 @@ func (r *Rule) riseOf4xx(m *Measurements, was *Alert, now time.Time) []Sample {
 	return []Sample{{Value: float64(m.Minute.Unauthenticated) / expected, Usual: usual}}
 }
 
-// shareOf4xx returns the share of the responses that the rule counts. Those with 401 and 429 have their own rules.
 func (r *Rule) shareOf4xx(p *series.Point) float64 {
-	n := float64(p.Unauthenticated)
+	return r.countOf4xx(p) / float64(max(p.Requests(), 1))
+}
+
+// countOf4xx returns the responses that the rule counts. Those with 401 and 429 have their own rules.
+func (r *Rule) countOf4xx(p *series.Point) float64 {
 	if r.Kind == ClientErrors {
-		n = float64(p.Classes[series.Class4xx]) - float64(p.Unauthenticated) - float64(p.Limited)
+		return float64(p.Classes[series.Class4xx]) - float64(p.Unauthenticated) - float64(p.Limited)
 	}
-	return n / float64(max(p.Requests(), 1))
+	return float64(p.Unauthenticated)
 }

@@ -83,12 +83,16 @@ func TestARiseOf4xxKeepsItsBaseline(t *testing.T) {
 	}
 }
 
-func TestAStray404OnAQuietSiteDoesNotReviveARise(t *testing.T) {
+func TestOnAQuietSiteALastingFaultRevivesARiseAndAStray404DoesNot(t *testing.T) {
 	good := responses(200, 0, 0, 0)
 	p := newPlatform(t, 1)
 	m := minuteAfter(good, responses(0, 200, 0, 0))
 	p.o.Measure = func(context.Context, Periods) *Measurements { return m }
 	p.expect(t, 2*time.Minute, "firing client_errors ")
+	m = minuteAfter(good, series.Point{})
+	p.expect(t, time.Minute)
+	m = minuteAfter(good, responses(0, 15, 0, 0))
+	p.expect(t, 10*time.Minute)
 	m = minuteAfter(good, responses(6, 0, 0, 0))
 	p.expect(t, time.Minute)
 	m = minuteAfter(good, responses(6, 1, 0, 0))

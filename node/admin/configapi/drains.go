@@ -122,7 +122,8 @@ func checkLastDrain(c *api.Call, d *Drain, all []Service, routes []Route) error 
 	service := serviceNamed(all, d.Service)
 	use := useOf(service, routes)
 	if use.irreplaceable || (use.byName && use.instead == nil) {
-		return refuse("so it would still get requests. End another drain first, or add an endpoint to the configuration.")
+		return refuse("so it would still get requests that no other service can take. Add an endpoint to the " +
+			"configuration, or end the drain of another one.")
 	}
 	for _, name := range use.instead {
 		if nodes := nodesWithoutEndpoint(serviceNamed(all, name)); nodes != nil {

@@ -165,9 +165,10 @@ func TestPrepareRejectsAnEnvironmentThatWouldMislead(t *testing.T) {
 	// A file with only the operator's own secret gets the others, too.
 	c.mustRun(`mkdir machines; printf ALERT_WEBHOOK=https://a.example >machines/secrets; ./prepare
 		grep -qx ALERT_WEBHOOK=https://a.example machines/secrets; grep -q '^DB_PASSWORD=.' machines/secrets
-		sed -i /^ADMIN_TOKEN=/d machines/secrets; cp machines/secrets kept; ./prepare
+		sed -i /^ADMIN_TOKEN=/d machines/secrets; cp machines/secrets kept
+		./prepare 2>&1 | grep 'gets new secrets: ADMIN_TOKEN[.]'
 		grep -v ^ADMIN_TOKEN= machines/secrets | cmp - kept; grep -q ^ADMIN_TOKEN=. machines/secrets`)
-	out, err := c.run(`sed -i 's/^include:.*/include: api.yaml/' sluice.yaml; touch api-billing.yaml; ./prepare`)
+	out, err := c.run(`sed -i 's/api-[*]/api-shop/' sluice.yaml; touch api-shop.yaml api-billing.yaml; ./prepare`)
 	if err == nil || !strings.HasPrefix(out, "sluice.yaml lacks api-billing.yaml") {
 		t.Errorf("prepare prints %q, %v; want an error about include", out, err)
 	}

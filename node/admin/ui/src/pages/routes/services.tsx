@@ -64,7 +64,7 @@ export function Services({ only }: { only?: string }) {
                 ))}
                 <div class="tenant-scroll">
                   <table class="tenant-lines">
-                    <thead><tr><th scope="col">Upstream</th><th scope="col">Status</th><th scope="col" class="number minor">In flight</th><th scope="col" class="number minor">Requests</th><th scope="col" class="number minor">Failures</th><th scope="col" class="number minor">5xx</th>{may("operator") && <th scope="col">Actions</th>}</tr></thead>
+                    <thead><tr><th scope="col">Upstream</th><th scope="col">Status</th><th scope="col" class="number minor">In flight</th><th scope="col" class="number minor">Requests</th><th scope="col" class="number minor">Failures</th><th scope="col" class="number">5xx</th>{may("operator") && <th scope="col">Actions</th>}</tr></thead>
                     <tbody>
                       {s.endpoints.map((e) => (
                         <tr key={e.url}>
@@ -73,7 +73,7 @@ export function Services({ only }: { only?: string }) {
                           <td class="number minor">{exact(sum(e, "inflight"))}</td>
                           <td class="number minor">{short(sum(e, "requests"))}</td>
                           <td class="number minor">{short(sum(e, "failures"))}</td>
-                          <td class="number minor">{short(sum(e, "server_errors"))}</td>
+                          <td class="number">{short(sum(e, "server_errors"))}</td>
                           {may("operator") && (
                             <td>{e.drain ? <EndDrain of={e.drain} /> : (
                               <button type="button" aria-label={`Drain ${e.url}`} onClick={() => setDraining({ service: s.name, endpoint: e.url, last: s.endpoints.every((x) => x === e || x.drain) })}>Drain</button>
@@ -135,10 +135,10 @@ function StateOf({ of: e, missing, allDrained }: { of: Endpoint; missing: readon
   return (
     <>
       {draining < all || missing.length > 0 ? <Badge state="warn">draining on {draining} of {all + missing.length} nodes</Badge>
-        : allDrained ? <Badge state="warn">drained, like all upstreams of this service</Badge>
+        : allDrained ? <Badge state="warn">all drained</Badge>
         : left > 0 ? <Badge state="warn">draining</Badge> : <Badge state="idle">drained: safe to shut down</Badge>}
       <small class="below"><DrainFacts of={e.drain} /></small>
-      {allDrained && <small class="below">Requests that no other service can take, such as those of service_for, still reach it.</small>}
+      {allDrained && <small class="below">The callers of a split get their route's own service. Others, such as those of service_for, still reach this one.</small>}
     </>
   );
 }
@@ -190,7 +190,7 @@ function DrainEndpoint({ service, endpoint, last, current, onClose }: DrainProps
           {last ? `This is the last upstream of ${service}. You can drain it if no route has ${service} as its own service. The callers of a split then get their route's own service.`
             : `All nodes send new requests to the other upstreams of ${service}.`} Requests in flight finish normally.
         </p>
-        <Field label="Duration" name="for" value="1h" options={[["1h", "1 hour"], ["15m", "15 minutes"], ["4h", "4 hours"], ["24h", "1 day"], ["", "Until ended manually"]]} />
+        <Field label="Duration" name="for" value={last ? "" : "1h"} options={[["1h", "1 hour"], ["15m", "15 minutes"], ["4h", "4 hours"], ["24h", "1 day"], ["", "Until ended manually"]]} />
         <Field label="Reason" name="reason" required autoFocus placeholder="Kernel upgrade" />
       </Form>
     </Dialog>
