@@ -22,7 +22,8 @@ import (
 	"sluice/internal/must"
 )
 
-// startingFile is what sluice init writes without a document.
+// startingFile is what sluice init writes without a document. Packages install it, too, so it even keeps a line that
+// repeats a default: after any change, dpkg stops an upgrade to ask each user who has edited the file.
 //
 //go:embed start.yaml
 var startingFile []byte

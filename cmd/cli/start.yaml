@@ -19,3 +19,4 @@ routes:
 
 limits:
   anonymous: {requests: 100, per: 1h}      # for each address without a token; then 429
+  share_addresses: true                    # in a cluster, an address has one count over all nodes
