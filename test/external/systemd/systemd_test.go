@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
-	"sluice/test/internal/bound"
 	"sluice/test/internal/gateways"
 	"sluice/test/internal/peers"
 )
@@ -278,7 +277,7 @@ func TestAnEndlessDownloadDelaysNoOperatorUnderSystemd(t *testing.T) {
 			took := time.Since(began)
 			t.Logf("it took %v", took)
 			if took > most {
-				bound.TooSlow(t, "it took %v, want at most %v", took, most)
+				t.Errorf("it took %v, want at most %v", took, most)
 			}
 			if err := <-download; err == nil || gateways.Running(old) {
 				t.Errorf("the download has ended with %v; the old process runs: %v", err, gateways.Running(old))

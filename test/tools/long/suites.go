@@ -205,6 +205,10 @@ var suites = []suite{{
 	about: "Stops, upgrades and crashes under the real systemd. It needs root and cgroup v2.",
 	steps: []step{{dir: "test/external/systemd"}},
 }, {
+	name: "env-files", minutes: 1,
+	about: "Commands read random files of variables as systemd's own library does.",
+	steps: []step{{dir: "cmd/cli", run: "RandomEnvironmentFiles"}},
+}, {
 	name: "conformance", needs: []string{"tested", "env-kubernetes"},
 	about: "The Gateway API's official suite, in a Kubernetes cluster on this machine. It needs root.",
 	steps: []step{{dir: "test/external/conformance", run: "Conformance"}},
