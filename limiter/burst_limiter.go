@@ -254,6 +254,9 @@ func (l *burstLimiter) Withdraw(n int64) int64 {
 // Reusable implements lease.LocalBucket.
 func (l *burstLimiter) Reusable() bool { return true }
 
+// Rechecks implements lease.LocalBucket.
+func (l *burstLimiter) Rechecks() bool { return false }
+
 // SetFree implements lease.LocalBucket. Clients see only this node's part of a burst.
 func (l *burstLimiter) SetFree(int64, time.Duration) {}
 

@@ -162,6 +162,9 @@ func (l *Limiter) precheck(now Instant, charges []Charge, steps []step, d *Decis
 			burst, q.Unanswered = 0, false
 		}
 		quota := s.bucket.exhaustedFor(ch.Rule, tick, offsetNS, s.cost)
+		if quota > 0 && s.bucket.remote().isStale(now) {
+			quota = 0
+		}
 		if burst == 0 && quota == 0 {
 			continue
 		}

@@ -110,8 +110,8 @@
 // key, even while the key is idle, and refills the leases in batches. Without a token, the request waits in the
 // bucket's queue for the authority, for at most a second and four round trips, or up to [lease.PostponeFor] if an
 // authority is expected to respond soon. A refusal marks the key until used quota comes back, or for half a second when
-// other nodes hold tokens. Package lease has the state machine for this, and package redis the client. The simulation
-// runs the same code through driven.go.
+// other nodes hold tokens. Every 10 s, one request asks the authority whether it still holds. Package lease has the
+// state machine for this, and package redis the client. The simulation runs the same code through driven.go.
 //
 // Each node leases a part of a burst limit, see burst_limiter.go. Each node decides alone about client addresses,
 // and may report to the others what it has admitted: see address_share.go.
@@ -132,6 +132,9 @@
 //
 // It does not know HTTP, tenants or tiers: the caller says which charges a request has, and turns a Decision
 // into headers.
+//
+// The limiter is complete. Its promise is the four rules of docs/guides/cluster-limits.md, which the judges of
+// loadtest/sim and loadtest/limits/life check. It changes only for a broken rule, or for a fault shown on real nodes.
 //
 // # Sources
 //

@@ -43,6 +43,8 @@ type remoteSource struct {
 	noted       atomic.Bool  // the lease client knows that there are new uses
 	refillBelow atomic.Int32 // with fewer tokens in the word, it must hear of them at once
 
+	recheckNS atomic.Int64 // from then on, the rejection is stale; requests read it without the mutex
+
 	overdraft *overdraft // nil: none
 
 	*waitQueue               // emptyQueue while no request waits
@@ -117,7 +119,8 @@ func (s *remoteSource) get(b *bucket, r *Rule, now Instant, c int64, waited wait
 	if s.waiting == 0 && s.extra+tokensIn(b.word.Load()) >= c && s.reserve(&s.extra, c) {
 		return gotReserved, waited // the cost is too large for the word
 	}
-	if s.refuses(now, c) {
+	recheck := s.refuses(now, c)
+	if recheck && !s.isStale(now) {
 		return gotNone, waited
 	}
 	if s.waitQueue == &emptyQueue {
@@ -125,6 +128,10 @@ func (s *remoteSource) get(b *bucket, r *Rule, now Instant, c int64, waited wait
 	}
 	queue := s.waitQueue // once it has been served, s may have another one
 	x := queue.push(s.client, c)
+	x.recheck = recheck
+	if recheck {
+		s.recheckNS.Store(now.MonoNS + int64(recheckAfter)) // other requests are rejected meanwhile
+	}
 	s.lastUsedNS = now.MonoNS
 	s.ask()
 	if r.intervalNS > 0 {
@@ -214,6 +221,8 @@ func (s *remoteSource) Deliver(then lease.Instant, a lease.Response) {
 	if r == nil {
 		return // nothing was granted: a bucket with a lease is not dropped
 	}
+	rechecks := s.onlyRechecks()
+	rejectionStands := rechecks && a.Outcome > lease.Recalling
 	s.asked = !a.Outcome.Final()
 	s.postponed = a.Outcome == lease.Postponed
 	if a.Outcome == lease.Enough {
@@ -230,8 +239,11 @@ func (s *remoteSource) Deliver(then lease.Instant, a lease.Response) {
 		// The machine stood still since the lease client's goroutine looked at the clock.
 		s.returning, a.Granted = s.returning+a.Granted, 0
 	}
+	if rechecks && a.Outcome == lease.Served {
+		s.endRejection()
+	}
 	answersAgain := s.unanswered && a.Outcome <= lease.Recalling
-	s.unanswered = a.Outcome > lease.Recalling
+	s.unanswered = a.Outcome > lease.Recalling && !rejectionStands
 	if a.Outcome == lease.Served && now.MonoNS < s.retryNS {
 		a.WrittenOff = max(a.WrittenOff, int64(s.writtenOff)) // a rejection stands, and this reply names no dead holders
 	}
@@ -252,11 +264,12 @@ func (s *remoteSource) Deliver(then lease.Instant, a lease.Response) {
 	}
 	least := s.serve(refuses, func(cost int64) bool { return s.reserve(&tokens, cost) })
 	s.extra = b.deposit(tokens)
-	if refuses {
+	switch {
+	case rejectionStands:
+	case refuses:
 		s.markExhausted(r, now, a, least)
-	} else if s.retryCost > 0 && a.Pool >= int64(s.retryCost) {
-		s.retryNS = 0 // there is enough for the rejected requests again
-		b.refusedUntil.Store(0)
+	case s.retryCost > 0 && a.Pool >= int64(s.retryCost):
+		s.endRejection() // there is enough for the rejected requests again
 	}
 	b.publishStatus(r, now)
 	if s.waiting > 0 {
@@ -348,14 +361,14 @@ func (l *lessee) await(q *waitQueue, x *waiter, waited waitTime) (served bool, _
 	// In the available mode, the lease client would have answered from the own share by now, if it had a processor.
 	starved := c.options.Available && !c.paused.Load()
 	expected := l.postponed || starved
-	if late && x.queued && expected && !waited.brief {
+	if late && x.queued && expected && !waited.brief && !x.recheck {
 		served, late = l.wait(x, lease.PostponeFor-waited.total-x.waited)
 	}
 	c.options.Waited(x.waited)
 	switch {
 	case late && x.queued:
 		q.remove(x)
-		l.unanswered = true
+		l.unanswered = l.unanswered || !x.recheck
 	case late:
 		served = <-x.served // it was served just now
 	}
@@ -396,12 +409,13 @@ var emptyQueue waitQueue
 
 // waiter is a request that waits for tokens.
 type waiter struct {
-	cost   int64
-	next   *waiter
-	queued bool
-	served chan bool // true: the tokens are reserved for the request
-	timer  *time.Timer
-	waited time.Duration // so far; only the request uses it
+	cost    int64
+	next    *waiter
+	queued  bool
+	recheck bool      // it has found a stale rejection
+	served  chan bool // true: the tokens are reserved for the request
+	timer   *time.Timer
+	waited  time.Duration // so far; only the request uses it
 }
 
 func (x *waiter) answered() bool { return len(x.served) > 0 }
@@ -425,6 +439,7 @@ func (q *waitQueue) push(c *leaseClient, cost int64) *waiter {
 	x.cost = cost
 	x.next = nil
 	x.queued = true
+	x.recheck = false
 	x.waited = 0
 	if q.last == nil {
 		q.first = x

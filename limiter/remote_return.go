@@ -12,6 +12,10 @@ import (
 const (
 	retryAfter       = 50 * time.Millisecond  // how long a refusal holds while no authority grants
 	heldElsewhereFor = 500 * time.Millisecond // how long a refusal holds while other nodes have tokens
+
+	// recheckAfter is the age at which a rejection is stale. It may last for a month, and another node's file may have
+	// raised the limit since. The first request that finds it stale waits for the authority.
+	recheckAfter = 10 * time.Second
 )
 
 func (s *remoteSource) giveBack(_ *bucket, n int64) { s.returning += n }
@@ -111,6 +115,7 @@ func (s *remoteSource) markExhausted(r *Rule, now Instant, a lease.Response, lea
 		wait = retryDelay(a)
 	}
 	s.retryNS = now.MonoNS + int64(wait)
+	s.recheckNS.Store(now.MonoNS + int64(recheckAfter))
 	s.retryCost = 0
 	if a.Outcome == lease.Exhausted {
 		s.retryCost = int32(least) // a refusal for a cost says nothing about smaller costs
@@ -124,4 +129,22 @@ func (s *remoteSource) markExhausted(r *Rule, now Instant, a lease.Response, lea
 	tick, _ := r.at(now)
 	until := tick + core.Stamp((int64(wait)+r.unitNS-1)/r.unitNS)
 	s.b.refusedUntil.Store(uint64(until)<<32 | uint64(min(max(1, least), 1<<32-1)))
+}
+
+// isStale reports whether the authority has to confirm the rejection. s may be nil.
+func (s *remoteSource) isStale(now Instant) bool { return s != nil && now.MonoNS >= s.recheckNS.Load() }
+
+// Rechecks implements lease.LocalBucket.
+func (s *remoteSource) Rechecks() bool {
+	s.b.mu.Lock()
+	defer s.b.mu.Unlock()
+	return s.onlyRechecks()
+}
+
+func (s *remoteSource) onlyRechecks() bool { return s.waiting == 1 && s.first.recheck }
+
+// endRejection lets requests ask the authority again. mu is held.
+func (s *remoteSource) endRejection() {
+	s.retryNS = 0
+	s.b.refusedUntil.Store(0)
 }

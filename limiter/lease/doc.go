@@ -98,7 +98,8 @@
 //
 // In the available mode, a node also spends its own share of each limit, which has an account of its own. No
 // window has more uses of it than the share, and all shares together are the limit. So at most the limit is
-// spent in addition to the limit that holds, as above, among the nodes that follow one authority.
+// spent in addition to the limit that holds, as above, among the nodes that follow one authority. While a
+// majority replaces an authority, the share of a window under [FenceAfter] is the whole limit.
 //
 // # What is not covered
 //
@@ -110,8 +111,8 @@
 // the smaller side of a partition may get an authority of its own if a node restarts or joins there, in both modes.
 //
 // Uses may be forgotten when more than one node, or a node and Redis, fail within a window. No code should prevent that.
-// A Redis with old data is noticed only by a heartbeat that it lacks, and grants until then. docs/internals/limits.md
-// has all exceptions to the promise, and loadtest/sim checks it.
+// A Redis with old data is noticed only by a heartbeat that it lacks, and grants until then. docs/guides/cluster-limits.md
+// has the rules that hold in all these cases, and loadtest/sim checks them.
 //
 // # Concurrency
 //

@@ -35,6 +35,7 @@ func (l *lease) mayIdle(now Instant) bool {
 type idleBucket lease
 
 func (b *idleBucket) Limit() Limit                                            { return b.limit() }
+func (b *idleBucket) Rechecks() bool                                          { return false }
 func (b *idleBucket) Reusable() bool                                          { return false }
 func (b *idleBucket) TakeUses(now Instant, _ func(core.Stamp, int64)) Instant { return now }
 func (b *idleBucket) Wanted() int64                                           { return core.ReportOnly }

@@ -158,6 +158,24 @@ func TestWhatGoesBackOfTheOwnShareCanBeTakenAgain(t *testing.T) {
 	}
 }
 
+func TestANodeThatHasOnlyRedisKeepsToASixthUntilRedisResponds(t *testing.T) {
+	now, k := Instant{MonoNS: int64(time.Hour)}, Key{1, 2}
+	n := NewNode(Options{Self: 1<<32 | 1, Redis: true, Alone: true, Available: true})
+	b := &fakeBucket{limit: Limit{Tokens: 600, Window: 30 * 24 * time.Hour}, lack: 1}
+	served := int64(0)
+	for range 1000 {
+		now = now.After(100 * time.Millisecond)
+		n.Tick(now)
+		n.Ask(now, k, b)
+		served += b.tokens
+		b.used += b.tokens
+		b.tokens = 0
+	}
+	if served != 100 {
+		t.Errorf("the node has served %d of 600, want 100", served)
+	}
+}
+
 // A node that wakes up after its fence may find a grant in its inbox. It must not spend it.
 func TestAGrantReceivedAfterTheFenceIsNotSpent(t *testing.T) {
 	now := Instant{MonoNS: int64(time.Hour)}

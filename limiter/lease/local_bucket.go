@@ -21,6 +21,9 @@ type LocalBucket interface {
 	TakeUses(now Instant, use func(at core.Stamp, n int64)) Instant
 	// Wanted is the number of tokens that waiting requests lack. It is core.ReportOnly when no request waits.
 	Wanted() int64
+	// Rechecks reports whether requests wait only to learn if an authority's rejection still holds. Without a reply it
+	// does, so they get nothing of the own share, and wait for no other authority.
+	Rechecks() bool
 	// Tokens is the number of unspent local tokens.
 	Tokens() int64
 	// Withdraw takes out the tokens that may no longer be spent and up to n unspent ones, and returns how many.

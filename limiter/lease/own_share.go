@@ -16,6 +16,9 @@ import (
 // the nodes. A key that was used up has no margin. A process that no authority has told of a key starts from its copy
 // of the allocation table. Without one, it knows nothing, and shows clients only what it may still spend itself.
 //
+// A window of seconds passes several times before another owner has taken over, and its requests do not wait for that.
+// So a node that has a majority in touch may spend the whole of such a limit, until its fence.
+//
 // Tokens of the share are like others: the node's row says that they were granted. So the next authority
 // treats them as tokens that it had forgotten, counts those that were used, and gets the others back. It
 // grants nothing before the sum fits the limit again.
@@ -106,11 +109,24 @@ func (h *holder) lend(now Instant, l *lease, want int64) int64 {
 
 // lendable is how many more tokens the node may take of a share that it has begun.
 func (h *holder) lendable(now Instant, l *lease) int64 {
-	left := l.share.Pool(core.Limit{Tokens: h.ownShare(max(0, l.limit().Tokens-l.limit().Spent))})
+	tokens := max(0, l.limit().Tokens-l.limit().Spent)
+	if h.bridgesTakeover(now, l) {
+		return max(0, l.share.Pool(core.Limit{Tokens: tokens}))
+	}
+	left := l.share.Pool(core.Limit{Tokens: h.ownShare(tokens)})
 	if !l.bucket.Reusable() { // all of a burst is leased however little is used, so its free part says nothing
 		left = min(left, h.partOfFree(now, l)-l.share.lent)
 	}
 	return max(0, left)
+}
+
+// bridgesTakeover reports whether the node's share of a key is the whole limit, because the window is short, and a
+// majority is about to replace the authority.
+func (h *holder) bridgesTakeover(now Instant, l *lease) bool {
+	if h.o.Alone || h.onOwnShare || l.bucket.Reusable() || l.limit().Window >= FenceAfter {
+		return false
+	}
+	return isQuorum(len(h.cluster.nodesInTouch(now)), max(len(h.cluster.knownNodes()), h.o.Nodes), false)
 }
 
 // partOfFree is this node's part of the tokens of a key that can have been free since an authority last answered.
@@ -119,7 +135,9 @@ func (h *holder) partOfFree(now Instant, l *lease) int64 {
 	since := now.since(l.heardNS)
 	windowPassed := since >= limit.duration(limit.core(now).Span)
 	neverServed := !l.served && now.since(max(h.contactNS, h.cluster.startedNS())) > FenceAfter
-	if windowPassed || neverServed {
+	// A node that has only Redis learns of the others from there. Until then, its own share would be the whole limit.
+	knowsOthers := !h.o.Alone || h.reached
+	if windowPassed || (neverServed && knowsOthers) {
 		return limit.Tokens // nothing is known of this window, and no authority is about to say it
 	}
 	free := l.pool + int64(float64(limit.Tokens)*float64(since)/float64(limit.Window))

@@ -76,6 +76,7 @@ func (h *holder) unanswered(now Instant, l *lease, a Response) (postponed bool) 
 	lack := l.bucket.Wanted()
 	expected := lack > a.Granted && h.expectsAuthority(now, l)
 	switch {
+	case l.bucket.Rechecks():
 	case expected && h.onlyDelayed(now, l):
 		a.Outcome = Postponed
 	case !h.o.Available || h.answerFromShare(now, l, &a, lack):

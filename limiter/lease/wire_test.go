@@ -146,6 +146,7 @@ func (b *fakeBucket) Deliver(_ Instant, a Response) {
 	b.tokens, b.outcomes = b.tokens+a.Granted, append(b.outcomes, a.Outcome)
 }
 func (b *fakeBucket) SetFree(int64, time.Duration)          {}
+func (b *fakeBucket) Rechecks() bool                        { return false }
 func (b *fakeBucket) Reusable() bool                        { return false }
 func (b *fakeBucket) IdleFor(Instant) (quiet time.Duration) { return b.idle }
 func (b *fakeBucket) Release() bool                         { b.tokens = 0; return true }
