@@ -82,7 +82,6 @@ func (d *Driven) Sweep() {
 type BucketState struct {
 	Tokens     int64 // local ones
 	Free       int64 // beside the local tokens, as last heard
-	Unread     int64 // uses that the lease has not taken over yet
 	WrittenOff int64 // see lease.Response.WrittenOff
 	Unanswered bool  // no authority that grants has answered the last time
 }
@@ -95,7 +94,6 @@ func (d *Driven) Inspect(k Key) BucketState {
 	}
 	s, w := b.remote(), b.word.Load()
 	return BucketState{
-		Tokens: tokensIn(w) + s.extra, Free: s.free, Unread: pendingIn(w) + b.account.Log.Used(),
-		WrittenOff: int64(s.writtenOff), Unanswered: s.unanswered,
+		Tokens: tokensIn(w) + s.extra, Free: s.free, WrittenOff: int64(s.writtenOff), Unanswered: s.unanswered,
 	}
 }

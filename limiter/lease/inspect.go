@@ -33,8 +33,3 @@ func (n *Node) CopiesEarlierLease(k Key, of *Node) bool {
 	}
 	return false
 }
-
-// OwnsAlone reports whether this node is the only owner of its term, so that its tables have no copies.
-func (n *Node) OwnsAlone() bool {
-	return n.ownersRule() && len(n.term.Owners) == 1 && n.term.Owners[0] == n.o.Self
-}

@@ -96,7 +96,7 @@ func TestEachAuthority(t *testing.T) {
 			c.Wait(30 * time.Second)
 			served := int64(30 + c.spend(0, 1000))
 			writtenOff := c.running[0].buckets[0].state().WrittenOff
-			if served > 1000 || writtenOff > 30 || !excused(deadLeases, 1000-served, writtenOff) {
+			if served > 1000 || writtenOff > 30 || 1000-served > writtenOff {
 				c.t.Errorf("%d were served, and %d are written off", served, writtenOff)
 			}
 		},
@@ -163,7 +163,7 @@ func TestALossIsReportedAndCanBeLifted(t *testing.T) {
 		admitted += c.spend(k, 1000)
 	}
 	// The leases of the two killed nodes stay written off.
-	if admitted > left || !excused(deadLeases, left-admitted, closed*2*30) || slices.ContainsFunc(c.running, reports) {
+	if admitted > left || left-admitted > closed*2*30 || slices.ContainsFunc(c.running, reports) {
 		t.Errorf("%d quotas had %d left, and admitted %d; still reported: %v",
 			closed, left, admitted, slices.ContainsFunc(c.running, reports))
 	}

@@ -3,29 +3,6 @@ package sim
 import (
 	"slices"
 	"time"
-
-	"sluice/loadtest/limits/life/excuse"
-)
-
-// The positions in budgetExcuses.
-const (
-	fastClock = iota
-	fencedHolds
-	twiceInFault
-	sharePerRestart
-)
-
-// budgetExcuses are those of budgetJudge.
-var budgetExcuses = excuse.NewTally("the judge of holds and bursts",
-	excuse.Rules("the authority's clock runs fast", "The authority's clock measures a window, so a clock that "+
-		"runs fast shortens the window by as much."),
-	excuse.Excuse{Name: "holds count from a node's fence", Page: "internals/leases.md", Sentences: []string{
-		"The same, plus the node's holds, once. They count as spent from that moment, so they leave the window before " +
-			"the real costs would.",
-	}},
-	excuse.Guide("default: twice the limit in a fault", faultBound),
-	excuse.Rules("default: a share for each restart", "A node restarts during a fault.",
-		"By default, each restart lets it serve its share again, on top of twice the quota."),
 )
 
 // expense is an admitted request, as its client sees it.
@@ -45,12 +22,10 @@ type budgetJudge struct {
 	ratePerSec float64 // of the burst limit
 	size       int64   // 0: there is no burst limit
 
-	excuses  *excuse.Run
 	expenses []*expense // that may be in the window
 	passages []passage
 	spent    int64 // all costs, also those beyond their holds
-	restarts int64
-	fenced   int64 // the holds that were open when their nodes lost the authority
+	fenced   int64 // holds whose nodes have lost the authority; they count from then, and so leave the window early
 }
 
 // admit checks that the spent and the held cost fit the budget with another hold, and the burst with its cost.
@@ -61,14 +36,14 @@ func (j *budgetJudge) admit(held, cost int64) *expense {
 	})
 	e := &expense{beganNS: s.now, tokens: held}
 	j.expenses = append(j.expenses, e)
-	if j.counted(0) > s.Limit && !j.excuses.Check(j.keepsBudget) {
-		s.fail("%d are spent or held, of a budget of %d", j.counted(excuse.All), s.Limit)
+	if counted := j.counted() - j.fenced; counted > s.Limit && counted > j.factor(s.Window)*s.Limit {
+		s.fail("%d are spent or held, of a budget of %d", counted, s.Limit)
 	}
 	if j.size == 0 {
 		return e
 	}
 	j.passages = append(j.passages, passage{s.now, cost})
-	if !j.keepsBurst(0) && !j.excuses.Check(j.keepsBurst) {
+	if !j.keepsBurst() {
 		s.fail("more requests than a burst of %d and %.1f a second allow", j.size, j.ratePerSec)
 	}
 	return e
@@ -91,60 +66,39 @@ func (j *budgetJudge) lose(e *expense) {
 }
 
 // counted is the spent and the held cost in the trailing window.
-func (j *budgetJudge) counted(granted excuse.Set) (sum int64) {
+func (j *budgetJudge) counted() (sum int64) {
 	s := j.s
-	window := s.Window
-	if granted.Has(fastClock) {
-		window = s.shortestWindow()
-	}
 	for _, e := range j.expenses {
-		if e.endedNS == 0 || e.endedNS > s.now-int64(window) {
+		if e.endedNS == 0 || e.endedNS > s.now-int64(s.shortestWindow()) {
 			sum += e.tokens
 		}
 	}
 	return sum
 }
 
-// factor is the multiple of a limit that may be admitted in the last stretch of time.
-func (j *budgetJudge) factor(granted excuse.Set, stretch time.Duration) float64 {
+// factor is the multiple of a limit that may be admitted in the last stretch of time, by rule 2. Faults come one at a
+// time, so the strict mode has no excess.
+func (j *budgetJudge) factor(stretch time.Duration) int64 {
 	s := j.s
-	factor := 1.0
-	if !s.Available || !s.faultWithin(stretch+recoversWithin) {
-		return factor
+	if !s.Available {
+		return 1
 	}
-	if granted.Has(twiceInFault) {
-		factor++
-	}
-	if granted.Has(sharePerRestart) {
-		factor += float64(j.restarts) / float64(s.Nodes)
-	}
-	return factor
-}
-
-func (j *budgetJudge) keepsBudget(granted excuse.Set) bool {
-	counted := j.counted(granted)
-	if granted.Has(fencedHolds) {
-		counted -= j.fenced
-	}
-	return float64(counted) <= j.factor(granted, j.s.Window)*float64(j.s.Limit)
+	return 1 + s.excessInFault(s.faultsSince(s.now-int64(stretch)), 1, s.Window)
 }
 
 // burstMemory is the most admissions that keepsBurst looks back on. It is several times the largest size.
 const burstMemory = 400
 
 // keepsBurst reports whether each stretch of t seconds that ends now has at most size + rate·t requests.
-func (j *budgetJudge) keepsBurst(granted excuse.Set) bool {
+func (j *budgetJudge) keepsBurst() bool {
 	s := j.s
-	rate := j.ratePerSec
-	if granted.Has(fastClock) {
-		rate *= 1 + s.Drift
-	}
+	rate := j.ratePerSec * (1 + s.Drift) // by the fastest clock
 	var sum int64
 	for _, p := range slices.Backward(j.passages[max(0, len(j.passages)-burstMemory):]) {
 		sum += p.cost
 		stretch := time.Duration(s.now - p.atNS)
 		most := float64(j.size) + rate*stretch.Seconds()
-		if float64(sum) > most && float64(sum) > j.factor(granted, stretch)*most {
+		if float64(sum) > most && float64(sum) > float64(j.factor(stretch))*most {
 			return false
 		}
 	}

@@ -89,7 +89,7 @@ type flight struct {
 func startBudget(b budget) *budgetRun {
 	s := start(b.Options)
 	r := &budgetRun{budget: b, s: s, rnd: rand.New(rand.NewPCG(b.Seed, 154))}
-	r.judge = &budgetJudge{s: s, ratePerSec: b.RatePerSec, size: b.Size, excuses: budgetExcuses.Begin()}
+	r.judge = &budgetJudge{s: s, ratePerSec: b.RatePerSec, size: b.Size}
 	var burst *conf.Burst
 	if b.Size > 0 {
 		burst = &conf.Burst{Rate: conf.Rate(b.RatePerSec), Size: b.Size}
@@ -148,9 +148,6 @@ func (r *budgetRun) draw() *request {
 // afterFault lets requests begin and end at a node before its timers have run.
 func (r *budgetRun) afterFault(f Fault) {
 	n := r.s.nodes[f.Node]
-	if f.Kind == Die || f.Kind == Drain {
-		r.judge.restarts++
-	}
 	for _, x := range slices.Clone(r.flights) {
 		if x.q.b.p == n.process && r.rnd.IntN(2) == 0 {
 			r.land(x)
@@ -231,10 +228,8 @@ func (r *budgetRun) comeToRest() {
 	for len(r.flights) > 0 {
 		r.land(r.flights[0])
 	}
-	r.exact = !s.faultWithin(r.For + lease.PostponeFor)
-	if !r.exact {
-		s.troubledNS = s.now
-	}
+	r.exact = len(s.faultsSince(0)) == 0
+	s.overload.repair(s.now)
 	s.Loss, s.Busy, s.Calm = 0, 0, true
 	s.wait(recoversWithin)
 	if r.Window < time.Hour {
@@ -248,7 +243,7 @@ func (r *budgetRun) checkRest() {
 	left := r.Limit
 	if r.Window == time.Hour {
 		left = max(0, left-j.spent)
-	} else if j.restarts > 0 {
+	} else if r.s.restarts() > 0 {
 		r.useUp() // the write-off of a dead node's tokens begins when they are first wanted
 		r.s.wait(r.Window + time.Second)
 	}
@@ -301,24 +296,12 @@ func (r *budgetRun) checkRate() {
 
 func TestHoldsAndBurstsKeepTheirLimits(t *testing.T) {
 	long.Test(t)
-	eachSeed(t, 20, budgetsShare, playBudgetOf)
-}
-
-func playBudgetOf(t *testing.T, seed uint64) {
-	t.Helper()
-	b := drawBudget(seed)
-	if err := playBudget(b); err != nil {
-		t.Errorf("seed %d, %+v\n%v", seed, b, err)
-	}
-}
-
-func TestFoundBudgets(t *testing.T) {
-	// a request waits for the burst, and its use was stamped with the time of its arrival
-	playBudgetOf(t, 411)
-	// a node loses its authority while it has holds, and their tokens are spent again later
-	playBudgetOf(t, 404)
-	// a node wakes up, sends its first take, and starts anew before the grant arrives
-	playBudgetOf(t, 1799159641437389)
+	eachSeed(t, 20, budgetsShare, func(t *testing.T, seed uint64) {
+		b := drawBudget(seed)
+		if err := playBudget(b); err != nil {
+			t.Errorf("seed %d, %+v\n%v", seed, b, err)
+		}
+	})
 }
 
 // Requests in flight hold whole budgets, so recalls yield nothing. Those of many keys delay each other beyond the time

@@ -50,7 +50,7 @@ func TestAnOrdinaryDay(t *testing.T) {
 			waited, messages, 100*r.Lag)
 		// A report of each of the two other nodes may count twice for a moment.
 		refused := r.Refused + r.RefusedInGrace
-		if r.Err != nil || refused > 0 || waited > 1 || messages > 50 || !excused(remainingIsOff, r.Lag, 2*.009) {
+		if r.Err != nil || refused > 0 || waited > 1 || messages > 50 || r.Lag > 2*.009 {
 			t.Errorf("%+v", r)
 		}
 	})
@@ -65,7 +65,7 @@ func TestLeasesStandForHours(t *testing.T) {
 		r := Run(o)
 		t.Logf("%d of %d waited, remaining off by %.2f %%", r.Waited, r.Requests, 100*r.Lag)
 		// Tokens come back a little late, because the authority's log merges uses.
-		if r.Err != nil || r.Refused > 0 || 100*r.Waited > r.Requests || !excused(remainingIsOff, r.Lag, .05) {
+		if r.Err != nil || r.Refused > 0 || 100*r.Waited > r.Requests || r.Lag > .05 {
 			t.Errorf("%+v", r)
 		}
 	})
@@ -85,7 +85,7 @@ func TestTheEndOfAQuotaIsExact(t *testing.T) {
 			if o.Distance > 0 {
 				mayBeInexact = r.Admitted
 			}
-			if r.Err != nil || r.Admitted != 2200 || !excused(distantReplies, r.Inexact, mayBeInexact) {
+			if r.Err != nil || r.Admitted != 2200 || r.Inexact > mayBeInexact {
 				t.Errorf("%+v", r)
 			}
 		}

@@ -168,15 +168,23 @@ func TestAPartitionDuringTheDrainLeavesOneAuthority(t *testing.T) {
 		d.want("before the stop", d.ask(60, d.nodes), 60)
 		d.drain()
 		two, third := d.stay[:2], d.stay[2]
-		d.split(two, true)
+		sides := make([]int, len(d.nodes))
 		for _, n := range two {
-			n.noRedis = true
+			sides[n.id] = 1
 		}
+		d.beginSplit(Fault{Sides: sides, NoRedis: []int{1}})
 		d.wait(25 * time.Second)
 		if third.node.Ready(third.clock()) || !two[0].node.Ready(two[0].clock()) {
 			d.t.Errorf("seed %d: only the side with two heirs should have an authority", d.Seed)
 		}
-		d.ask(2500, d.stay) // the simulation checks the bound
+		d.ask(2500, d.stay)
+		most := int64(deployLimit)
+		if d.Available {
+			most *= 2
+		}
+		if d.Peak > most {
+			d.t.Errorf("seed %d: %d admitted, want at most %d", d.Seed, d.Peak, most)
+		}
 	})
 }
 

@@ -1,21 +1,16 @@
 package sim
 
-import (
-	"maps"
-	"slices"
-	"time"
-)
+import "time"
 
 // stepAhead is how far a wall clock is set forward by Step.
 const stepAhead = 5 * time.Minute
 
 func (s *Simulation) fault(f Fault, on bool) {
 	n := s.nodes[f.Node%len(s.nodes)]
-	s.troubledNS = s.now
 	switch f.Kind {
 	case Die:
 		if on {
-			n.noteCrash()
+			n.logCrash(f.lasts())
 			n.end()
 		} else {
 			n.boot()
@@ -54,9 +49,6 @@ func (s *Simulation) fault(f Fault, on bool) {
 		if on {
 			n.leave()
 		} else {
-			if n.alive { // a rolling update has started it meanwhile
-				n.noteCrash()
-			}
 			n.boot()
 		}
 	case Drain:
@@ -64,7 +56,7 @@ func (s *Simulation) fault(f Fault, on bool) {
 			n.drain()
 		} else {
 			if n.alive && !n.announced { // it has not handed over its counts
-				n.noteCrash()
+				n.logCrash(0)
 			}
 			n.end()
 			n.boot()
@@ -88,26 +80,34 @@ func (s *Simulation) fault(f Fault, on bool) {
 			n.stepNS = int64(stepAhead)
 		}
 	}
-}
-
-// recoversWithin is how long a cluster may need to come to rest after a fault.
-const recoversWithin = 30 * time.Second
-
-// faultWithin reports whether there has been a fault or an overload within a time. Planned changes count, too: in
-// windows of seconds, requests do not wait for their end. Lives judge those.
-func (s *Simulation) faultWithin(d time.Duration) bool {
-	overloaded := !s.Calm || s.Loss > 0 || s.Busy > 0 || s.Work > 0
-	return overloaded || time.Duration(s.now-s.troubledNS) < d
-}
-
-// inTrouble reports whether the node has crashed, hangs, or does not reach all others and its Redis.
-func (n *node) inTrouble() bool {
-	if !n.alive {
-		return !n.leaving
+	if on {
+		s.logOutage(f)
 	}
-	lacksRedis := n.server != nil && (n.noRedis || !n.server.up)
-	lacksLink := len(n.oneWay) > 0 && slices.Contains(slices.Collect(maps.Values(n.oneWay)), true)
-	return n.paused || n.cut || n.side != 0 || lacksRedis || lacksLink
+}
+
+// logOutage logs a fault that has just begun. Crashes, splits and starts are logged where they happen.
+func (s *Simulation) logOutage(f Fault) {
+	switch {
+	case f.Kind == Pause, f.Kind == Cut, f.Kind == CutAll, f.Kind == OneWay:
+		s.logFault(loggedFault{nodes: 1, evenSplit: s.isSplitEvenly()}, f.lasts())
+	case f.Kind == Drain: // it gets requests until it is killed
+		s.logFault(loggedFault{}, f.lasts())
+	case s.Redis && (f.Kind == CutRedis || f.Kind == RedisOff):
+		s.logFault(loggedFault{redis: true}, f.lasts())
+	case s.Redis && f.Kind == Forget:
+		s.logFault(loggedFault{redis: true, hidesCounts: s.Alone}, 0)
+		if s.Alone {
+			s.destroyedNS = s.now
+		}
+	}
+}
+
+// lasts is the time from the beginning of a fault to its end.
+func (f Fault) lasts() time.Duration {
+	if f.Until <= f.At {
+		return untilRepaired
+	}
+	return f.Until - f.At
 }
 
 // keysOf returns the keys for which a node has a bucket, and may get requests now.

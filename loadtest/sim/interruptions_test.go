@@ -27,7 +27,7 @@ func TestANodeWhoseLeaseWasReclaimedStartsAnew(t *testing.T) {
 	x, sleeper := c.add(lease.Limit{Tokens: 1000, Window: 20 * time.Second}), c.nodes[0]
 	c.ask(x, sleeper)
 	c.wait(time.Second)
-	c.during(func() {
+	c.during(loggedFault{nodes: 1}, func() {
 		sleeper.paused = true
 		x.load = 2
 		c.keepSending(x, busyFor)
@@ -42,6 +42,22 @@ func TestANodeWhoseLeaseWasReclaimedStartsAnew(t *testing.T) {
 	if verdicts := sleeper.node.Counts().Reclaimed; verdicts != 1 || c.Err != nil {
 		t.Errorf("%d verdicts Reclaimed, want 1: %v", verdicts, c.Err)
 	}
+}
+
+// A node wakes up after its fence, and sends a tenant's first take. It starts anew before the grant arrives.
+func TestAGrantThatArrivesAfterTheFenceGoesBack(t *testing.T) {
+	c := startTenants(Options{Nodes: 3, Redis: true})
+	defer c.close()
+	x, sleeper := c.add(lease.Limit{Tokens: 1000, Window: time.Hour}), c.nodes[0]
+	c.during(loggedFault{nodes: 1}, func() {
+		sleeper.paused = true
+		c.wait(15 * time.Second)
+		sleeper.paused = false
+		c.ask(x, sleeper)
+	})
+	c.wait(recoversWithin)
+	c.send(x, 1050)
+	c.wantAdmitted(t, x, 1000)
 }
 
 // interruption is the fault of a run. It returns when the fault is over.
@@ -143,20 +159,15 @@ func (c *tenants) giveUpUpgrade(n *node) {
 }
 
 // during plays a fault.
-func (c *tenants) during(play func()) {
-	c.faulty = true
+func (c *tenants) during(f loggedFault, play func()) {
+	c.logFault(f, untilRepaired)
 	play()
-	c.faulty, c.faultEndsNS = false, c.now
+	c.logRepair()
 }
 
 // crash kills nodes, and starts them again with their disks.
 func (c *tenants) crash(nodes ...*node) {
-	c.forgetful++
-	for _, t := range c.all {
-		t.lastUses += t.admittedSince(c.now - int64(40*time.Millisecond))
-	}
 	for _, n := range nodes {
-		c.restarts++
 		n.end()
 	}
 	c.wait(c.between(0, 8*time.Second))
@@ -166,32 +177,23 @@ func (c *tenants) crash(nodes ...*node) {
 	c.wait(time.Second)
 }
 
-// crashAll is a power cut, in which Redis may lose its data, too. No node is ready until the counts are back, so none
-// serves its share.
+// crashAll is a power cut, in which Redis may lose its data, too. The disks have the counts either way.
 func (c *tenants) crashAll() {
-	c.during(func() {
+	c.during(loggedFault{nodes: c.Nodes}, func() {
 		if c.dice.IntN(2) == 0 {
 			c.redis.forget()
-		}
-		if c.Redis || c.stormy {
-			c.deadLeases += int64(c.Nodes)
-		} else {
-			c.powerCuts++
 		}
 		c.crash(c.nodes...)
 	})
 }
 
 func (c *tenants) crashOne() {
-	c.mayShare = true
-	c.deadLeases++
-	c.during(func() { c.crash(c.anyNode()) })
+	c.during(loggedFault{nodes: 1}, func() { c.crash(c.anyNode()) })
 }
 
 // hangSuccessor gives up an upgrade so late that the node may have fenced itself, and the others have dropped it.
 func (c *tenants) hangSuccessor() {
-	c.mayShare = true
-	c.during(func() {
+	c.during(loggedFault{nodes: 1}, func() {
 		hangs := c.between(time.Second, 40*time.Second)
 		c.anyNode().failUpgrade(hangs)
 		c.wait(hangs + time.Second)
@@ -201,8 +203,7 @@ func (c *tenants) hangSuccessor() {
 // suspend stops a machine until its tokens may have been reclaimed. It gets requests before its timers have run. The
 // other machines may stand still just then, so that Redis replies to its takes without a majority.
 func (c *tenants) suspend() {
-	c.mayShare = true
-	c.during(func() {
+	c.during(loggedFault{nodes: 1}, func() {
 		first := c.anyNode()
 		first.paused = true
 		for _, t := range c.probed[:2] {
@@ -230,8 +231,7 @@ func (c *tenants) suspend() {
 // stallReply keeps a reply of Redis from a node for seconds. Redis loses its data meanwhile, so a new term begins.
 // If it is also down for a while, owners take over and hand back, and the node hears of these terms before the reply.
 func (c *tenants) stallReply() {
-	c.mayShare = true
-	c.during(func() {
+	c.during(loggedFault{redis: true}, func() {
 		n, stall := c.anyNode(), c.between(time.Second, 20*time.Second)
 		n.stall = stall
 		c.ask(c.addProbed(time.Hour), n)

@@ -5,8 +5,6 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"sluice/loadtest/limits/life/excuse"
 )
 
 // An invariant finds a wrong state at once. Counts would show it only if further faults followed.
@@ -47,34 +45,19 @@ func (n *node) checkVote() {
 		n.unjoinedTicks = 0
 	case n.unjoinedTicks <= ticksIn(votesWithin):
 		n.unjoinedTicks++
-	case missedStop.Begin().Check(func(granted excuse.Set) bool { return granted.Has(0) && n.peerLacksMajority() }):
+	case !n.w.Available && n.peerMissedStop():
 		n.unjoinedTicks = 0
 	default:
 		n.w.fail("node %d has been served for %v, and is no voter", n.id, votesWithin)
 	}
 }
 
-// missedStop counts the waits of votesWithin that needed the excuse. The node that would add a voter may be the one that
-// has missed the stop.
-var missedStop = excuse.NewTally("the invariant of votes", excuse.ClusterLimits("strict: a missed stop counts as a crash",
-	"A node that stops during a partition looks like a crash to the other side."))
-
-// peerLacksMajority reports whether a node in reach of n has no majority because it has missed a stop that n has seen.
-func (n *node) peerLacksMajority() bool {
-	return !n.w.Available && slices.ContainsFunc(n.w.nodes, func(o *node) bool {
-		var here, away, missed int
-		for _, voter := range o.node.Voters() {
-			switch v := n.w.nodes[voter-1]; {
-			case o.left[v.id]:
-			case o.inTouchWith(v):
-				here++
-			case n.left[v.id]:
-				missed++
-			default:
-				away++
-			}
-		}
-		return n.inTouchWith(o) && missed > 0 && here <= away+missed
+// peerMissedStop reports whether a node in reach of n takes a stop for a crash that n has seen. It may then lack the
+// majority to add a voter.
+func (n *node) peerMissedStop() bool {
+	return slices.ContainsFunc(n.w.nodes, func(o *node) bool {
+		missed := func(stopped *node) bool { return !stopped.alive && n.left[stopped.id] && !o.left[stopped.id] }
+		return n.inTouchWith(o) && slices.ContainsFunc(n.w.nodes, missed)
 	})
 }
 
@@ -107,10 +90,13 @@ func (s *Simulation) checkTokens(k int) {
 			spendable += b.state().Tokens
 		}
 	}
-	s.noteCauses()
-	b := s.bound(k, excuse.All)
-	first, _ := slices.BinarySearch(s.admits[k], s.now-int64(b.window)+1)
-	if admitted := int64(len(s.admits[k]) - first); admitted+spendable > b.most {
-		s.fail("key %d has %d admissions, and nodes may spend %d more, but the limit is %d", k, admitted, spendable, b.most)
+	beganNS := s.now - int64(s.shortestWindow())
+	first, _ := slices.BinarySearch(s.admits[k], beganNS+1)
+	admitted := int64(len(s.admits[k]) - first)
+	if spendable == 0 || admitted+spendable <= s.limit(k) {
+		return
+	}
+	if most := s.limit(k) + s.strictExcess(s.faultsSince(beganNS), s.limit(k)); admitted+spendable > most {
+		s.fail("key %d has %d admissions, and nodes may spend %d more, but the bound is %d", k, admitted, spendable, most)
 	}
 }

@@ -1,253 +1,122 @@
 package sim
 
 import (
-	"fmt"
+	"slices"
 	"time"
-
-	"sluice/loadtest/limits/life/excuse"
 )
 
-// bound is the most admissions of a key in a window.
-type bound struct {
-	most    int64
-	window  time.Duration
-	inFault bool // the window may have admissions from a fault or an overload
-}
+// The judge holds each admission to the limiter's promise. It knows only the times of admissions and the log of faults.
+//
+//  1. Without a fault or an overload, counts are exact.
+//  2. Each fault adds at most one quota, and an even split of the cluster two. A start during a fault counts as a
+//     fault, but where nodes share only Redis, it adds only a sixth and the quota that comes back meanwhile. For
+//     windows under 10 s, each node may serve the limit for those seconds.
+//  3. Once the cluster is at rest, the error of a count is at most faults × nodes × one lease, unless data was
+//     destroyed.
+//  4. Nobody is billed for more than was served. Only lives have bills.
+//
+// The strict mode promises more than rule 2: see strictExcess.
 
-// leeway is an excuse for admissions above the limit. widen changes the bound of a key if it applies.
-type leeway struct {
-	excuse.Excuse
-	widen func(s *Simulation, k int, b *bound)
-}
+// shortWindow is the window from which on no node may serve the whole limit, and the time for which it may below that.
+const shortWindow = 10 * time.Second
 
-const faultBound = "If a node, Redis or the network fails or is overloaded, sluice keeps serving, and can admit up " +
-	"to twice the quota."
-
-// leeways are the excuses of the simulation's judge. They take effect in this order.
-var leeways = []leeway{
-	{
-		excuse.Rules("the authority's clock runs fast", "The authority's clock measures a window, so a clock that "+
-			"runs fast shortens the window by as much."),
-		func(s *Simulation, _ int, b *bound) { b.window = s.shortestWindow() },
-	},
-	{
-		excuse.Excuse{Name: "default: a fault lasts until the cluster is at rest", Page: "guides/cluster.md",
-			Sentences: []string{"The state is merged within half a minute of healing."}},
-		func(s *Simulation, _ int, b *bound) { b.inFault = s.faultWithin(s.Window + recoversWithin) },
-	},
-	{
-		excuse.Guide("default: twice the limit in a fault", faultBound),
-		func(s *Simulation, k int, b *bound) {
-			if s.Available && b.inFault {
-				b.most += s.limit(k)
-			}
-		},
-	},
-	{
-		excuse.Rules("default: a share for each restart", "A node restarts during a fault.",
-			"By default, each restart lets it serve its share again, on top of twice the quota."),
-		func(s *Simulation, k int, b *bound) {
-			if s.Available && b.inFault {
-				b.most += s.restartsInWindow() * (s.limit(k) / int64(s.Nodes))
-			}
-		},
-	},
-	{
-		excuse.Rules("default: shares add to an even split", "The cluster splits into equal halves.",
-			"By default, each half may serve the whole quota, and each node its share: three quotas in all."),
-		func(s *Simulation, k int, b *bound) {
-			if s.Available && b.inFault && s.splitNS > 0 && s.inWindow(s.splitNS) {
-				b.most = max(b.most, min(b.most+s.sharesInWindow(k), 3*s.limit(k)))
-			}
-		},
-	},
-	{
-		excuse.Rules("Redis's grants of which no copy is in reach",
-			"The majority loses Redis and other nodes together, as in a partition or the outage of a zone.",
-			"It does not count what Redis grants to those nodes in the next 2 s, which can be a whole quota.",
-			"If it loses two nodes, it may also lack their earlier requests."),
-		func(s *Simulation, k int, b *bound) { b.most += s.lostTokens(k, false) },
-	},
-	{
-		excuse.Rules("Redis's grants that crashed nodes have forgotten",
-			"A node crashes, and Redis fails later in the same window.",
-			"If the network has lost the copies of that node's last lease, the lease can be spent again.",
-			"Without `limits.durable`, an upgrade has the same effect as a crash if the node started less than 3 s "+
-				"ago, or has not reached a majority since.",
-			"So does the stop of a node that reaches no other.",
-			"Nodes crash and lose their data directories, even one after another, and Redis fails later in the same window.",
-			"The requests that those nodes had served may be forgotten, in `strict` too."),
-		func(s *Simulation, k int, b *bound) { b.most += s.lostTokens(k, true) },
-	},
-	{
-		excuse.Rules("the uses of the only owner",
-			"The only owner crashes, while all other nodes are stopping or have just started.",
-			"The requests that it has served itself may be forgotten, in `strict` too."),
-		func(s *Simulation, k int, b *bound) { b.most += s.uncopiedInWindow(k) },
-	},
-	{
-		excuse.Rules("a quota for a smaller side with a new process",
-			"A node restarts or joins on a smaller side of a partition.",
-			"That side may then serve one more quota, in `strict` too."),
-		func(s *Simulation, k int, b *bound) { b.most += s.renewedSides() * s.limit(k) },
-	},
-	{
-		excuse.Rules("a quota for a larger side that has lost all its data",
-			"All nodes on the larger side of a partition restart at once, without their data directories.",
-			"They begin as a new cluster, so a tenant may get a fresh quota, in `strict` too."),
-		func(s *Simulation, k int, b *bound) { b.most += s.wipedSides() * s.limit(k) },
-	},
-}
-
-// excuses counts the runs that have needed each leeway.
-var excuses = func() *excuse.Tally {
-	var all []excuse.Excuse
-	for _, l := range leeways {
-		all = append(all, l.Excuse)
-	}
-	return excuse.NewTally("the simulation's judge of windows", all...)
-}()
-
-// bound returns the bound of a key with some of the excuses.
-func (s *Simulation) bound(k int, granted excuse.Set) bound {
-	b := bound{most: s.limit(k), window: s.Window, inFault: s.faultWithin(s.Window)}
-	for i := range leeways {
-		if granted.Has(i) {
-			leeways[i].widen(s, k, &b)
-		}
-	}
-	return b
-}
-
-// noteCauses looks for the causes of the excuses that hold in both modes. It must precede bound.
-func (s *Simulation) noteCauses() {
-	s.noteLostGrants()
-	s.noteServedSides()
-}
-
-// keeps reports whether the admissions of a key in the trailing window, or in its period, are within a bound.
-func (s *Simulation) keeps(k int, b bound) bool {
-	oneTooMany := len(s.admits[k]) - 1 - int(b.most)
-	return oneTooMany < 0 || (!s.Calendar && s.admits[k][oneTooMany] <= s.now-int64(b.window))
-}
-
-// admitted records an admission and checks the limit.
+// admitted records an admission and judges it.
 func (s *Simulation) admitted(k int) {
 	s.Admitted++
 	s.admits[k] = append(s.admits[k], s.now)
 	for !s.Calendar && s.admits[k][s.first[k]] <= s.now-int64(s.shortestWindow()) {
 		s.first[k]++
 	}
-	count := int64(len(s.admits[k]) - s.first[k])
+	count, limit := int64(len(s.admits[k])-s.first[k]), s.limit(k)
 	s.Peak = max(s.Peak, count)
-	if s.Available && s.faultWithin(s.Window+recoversWithin) {
-		s.noteSplit(k, count)
-		for _, n := range s.nodes {
-			n.noteLent() // a node may spend much of its share between two ticks
-		}
-	}
-	s.noteCauses()
-	if s.excuses == nil {
-		s.excuses = excuses.Begin()
-	}
-	if s.keeps(k, bound{most: s.limit(k), window: s.Window}) {
+	if count <= limit {
 		return
 	}
-	passes := func(granted excuse.Set) bool { return s.keeps(k, s.bound(k, granted)) }
-	if s.Bugs != (Bugs{}) && passes(excuse.All) {
-		return // what a deliberate bug needs must not count
-	}
-	if !s.excuses.Check(passes) {
-		s.Worst = max(s.Worst, count-s.bound(k, excuse.All).most)
-		s.Err = fmt.Errorf("seed %d, %v: key %d has %d admissions in a window of %v, the limit is %d",
-			s.Seed, time.Duration(s.now-int64(time.Hour)), k, count, s.Window, s.limit(k))
+	excess, rule := s.allowedExcess(limit, s.Window, s.admits[k][s.first[k]])
+	if count > limit+excess {
+		s.Worst = max(s.Worst, count-limit-excess)
+		s.fail("key %d has %d admissions in a window of %v, but %s allows %d + %d", k, count, s.Window, rule, limit, excess)
 	}
 }
 
-// shortestWindow is a window by the fastest clock.
+// shortestWindow is a window by the fastest clock. The authority measures it by its own.
 func (s *Simulation) shortestWindow() time.Duration {
 	return time.Duration(float64(s.Window) * (1 - s.Drift))
 }
 
-func (s *Simulation) inWindow(atNS int64) bool { return atNS > s.now-int64(s.Window) }
+// allowedExcess returns by how much the admissions since a moment may exceed a limit if there is one more now. It also
+// names the rule that says so.
+func (s *Simulation) allowedExcess(limit int64, window time.Duration, sinceNS int64) (excess int64, rule string) {
+	faults := s.faultsSince(sinceNS)
+	switch {
+	case len(faults) == 0:
+		return 0, "rule 1"
+	case s.Available:
+		excess, rule = s.excessInFault(faults, limit, window), "rule 2"
+	default:
+		excess, rule = s.strictExcess(faults, limit), "the strict mode"
+	}
+	if s.atRest() && s.destroyedNS < sinceNS && s.errorAtRest(faults, limit) < excess {
+		return s.errorAtRest(faults, limit), "rule 3"
+	}
+	return excess, rule
+}
 
-// restartsInWindow is the number of ended processes that have spent of their own shares in the trailing window.
-func (s *Simulation) restartsInWindow() (count int64) {
-	for _, atNS := range s.restartedNS {
-		if s.inWindow(atNS) {
-			count++
+// excessInFault is rule 2.
+func (s *Simulation) excessInFault(faults []loggedFault, limit int64, window time.Duration) (excess int64) {
+	for _, f := range faults {
+		switch {
+		case f.evenSplit:
+			excess += 2 * limit
+		case f.start && s.Alone:
+			passed := min(1, float64(s.now-f.beganNS)/float64(window))
+			excess += limit/6 + 1 + int64(passed*float64(limit))
+		default:
+			excess += limit
 		}
 	}
-	return count
+	// The authority changes when a fault begins and when it ends. In an overload, it may be silent at any time.
+	recent := func(atNS int64) bool { return atNS <= s.now && time.Duration(s.now-atNS) < shortWindow+window }
+	unsettles := func(f loggedFault) bool { return recent(f.beganNS) || recent(f.endsNS) }
+	if window < shortWindow && !s.Alone && (s.overload.endsNS > s.now || slices.ContainsFunc(faults, unsettles)) {
+		excess += int64(s.mostRunning) * limit
+	}
+	return excess
 }
 
-// noteSplit notes an even split while a key is above its limit. The key may pass twice its limit only later in the
-// window, when the nodes spend their shares because a half has lost its authority.
-func (s *Simulation) noteSplit(k int, count int64) {
-	s.mostLeft = max(s.mostLeft, s.countNodes(func(n *node) bool { return n.leaving }))
-	if count > s.limit(k) && s.hasTwoAuthorities() {
-		s.splitNS = s.now
-	}
-}
-
-// hasTwoAuthorities reports whether nodes that cannot reach each other get tokens in different terms, as the halves of
-// an even split do. Nodes that had left may have come back since the split began.
-func (s *Simulation) hasTwoAuthorities() bool {
-	served := func(n *node) bool {
-		voters := len(s.nodes) - s.mostLeft
-		if known := len(n.node.Voters()); known > 0 && s.presentSplit() != nil {
-			voters = min(voters, known) // without nodes that have only just started
-		}
-		entitled := 2*n.sideSize() >= voters
-		return entitled && n.alive && !n.paused && n.node.Ready(n.clock())
-	}
-	for _, a := range s.nodes {
-		for _, b := range s.nodes {
-			if a.node.TermID() != b.node.TermID() && !a.probes(b) && served(a) && served(b) {
-				return true
-			}
+// errorAtRest is rule 3. A start concerns only the lease of one node.
+func (s *Simulation) errorAtRest(faults []loggedFault, limit int64) (tokens int64) {
+	for _, f := range faults {
+		if f.start {
+			tokens += leaseOf(limit)
+		} else {
+			tokens += int64(s.mostRunning) * leaseOf(limit)
 		}
 	}
-	return false
+	return tokens
 }
 
-// sideSize is the number of running nodes on n's side of a split.
-func (n *node) sideSize() int {
-	return n.w.countNodes(func(o *node) bool { return o == n || (o.alive && n.probes(o)) })
-}
+// leaseOf is the size of a lease by the manual: 1 %, plus 24 tokens or another 2 %, whichever is less.
+func leaseOf(limit int64) int64 { return limit/100 + min(24, limit/50) + 1 }
 
-func (s *Simulation) countNodes(counts func(*node) bool) (count int) {
-	for _, n := range s.nodes {
-		if counts(n) {
-			count++
+// strictExcess is the upper bound of the strict mode. It keeps the limit through all faults but those that put every
+// copy of a count out of reach.
+func (s *Simulation) strictExcess(faults []loggedFault, limit int64) (excess int64) {
+	var nodes int
+	for _, f := range faults {
+		nodes += f.nodes
+	}
+	for _, f := range faults {
+		atOnce := func(o loggedFault) bool { return o.nodes > 0 && time.Duration(o.beganNS-f.beganNS).Abs() < noticedIn }
+		switch {
+		case f.hidesCounts, f.redis && (nodes > 1 || slices.ContainsFunc(faults, atOnce)):
+			excess += limit
+		case f.redis && nodes == 1, f.nodes >= s.Nodes: // the last leases may be in no copy, and on no disk
+			excess += int64(s.mostRunning) * leaseOf(limit)
 		}
 	}
-	return count
+	return excess
 }
 
-// sharesInWindow is the most that nodes can have spent of their own shares of a key in the trailing window.
-func (s *Simulation) sharesInWindow(k int) (spent int64) {
-	for _, n := range s.nodes {
-		lent := n.unreadUses(k)
-		if s.inWindow(n.lentNS) {
-			lent += n.lent
-		}
-		spent += min(lent, s.limit(k)/int64(s.Nodes))
-	}
-	return spent
-}
-
-// noteLent notes how much a running process has spent of its own shares.
-func (n *node) noteLent() {
-	if lent := n.node.Counts().Lent; n.alive && lent != n.lent {
-		n.lent, n.lentNS = lent, n.w.now
-	}
-}
-
-// unreadUses is the number of uses of a key that are still in the bucket. Those of the share are not in lent yet.
-func (n *node) unreadUses(k int) (uses int64) {
-	if b := n.buckets[k]; b != nil && n.alive {
-		uses = b.state().Unread
-	}
-	return uses
-}
+// noticedIn is how soon the other nodes know that a node or Redis has failed.
+const noticedIn = 3 * time.Second

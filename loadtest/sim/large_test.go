@@ -21,8 +21,8 @@ func TestALargeCluster(t *testing.T) {
 		}
 		r := Run(o)
 		t.Logf("redis %v: %+v", redis, r)
-		if r.Err != nil || r.Requests == 0 {
-			t.Error(r.Err)
+		if r.Err != nil || r.Requests == 0 || r.Peak > o.Limit {
+			t.Errorf("%d of %d in a window: %v", r.Peak, o.Limit, r.Err)
 		}
 	}
 }

@@ -55,12 +55,12 @@ func (n *node) awaitFlush(name lease.Member, sinceNS int64) {
 			return
 		}
 		n.save(true)
-		if n.sideSize() == 1 && !n.w.Disks { // it reaches no heir, so its stop looks like a crash
-			n.noteCrash()
+		if n.sideSize() == 1 && !n.w.Disks && !n.w.Alone { // it reaches no heir, so its stop looks like a crash
+			n.logCrash(0)
 		}
 		n.end()
 		for _, o := range n.w.nodes {
-			if o.alive && !o.paused && n.reaches(o) {
+			if o.alive && !o.paused && n.reaches(o) && !n.w.Alone {
 				o.left[n.id] = true
 				delete(o.seen, n.id)
 			}
@@ -72,16 +72,7 @@ func (n *node) awaitFlush(name lease.Member, sinceNS int64) {
 func (n *node) end() {
 	n.alive = false
 	n.predecessors = nil
-	n.forget()
-	n.noteEmptySide()
-}
-
-// forget notes that a process has ended. Its successor does not know what it has spent of its own shares.
-func (n *node) forget() {
-	if n.lentNS > 0 {
-		n.w.restartedNS = append(n.w.restartedNS, n.lentNS)
-	}
-	n.lent, n.lentNS = 0, 0
+	n.logEnd()
 }
 
 // readyMost is how long a node that has started waits for an authority that grants before it is ready anyway.

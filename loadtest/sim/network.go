@@ -21,6 +21,8 @@ func (n *node) probes(o *node) bool {
 	})
 }
 
+func (n *node) inTouchWith(o *node) bool { return o.alive && !o.paused && n.probes(o) }
+
 // flush sends the node's messages and calls.
 func (n *node) flush() {
 	w := n.w

@@ -16,10 +16,10 @@ type Options struct {
 	// chosen by the wall clock of the node that gets the request.
 	Calendar bool
 	Redis    bool
-	// Available is limits.partition: available. During faults, the bound is then twice the limit.
+	// Available is limits.partition: available.
 	Available bool
 	Disks     bool          // nodes keep a journal, which outlasts their processes
-	Alone     bool          // the nodes know of each other only through Redis
+	Alone     bool          // the nodes share only Redis: there is no gossip, and no cluster.nodes
 	ReadyOnly bool          // requests go only to nodes that are ready, as behind a load balancer
 	Rate      float64       // requests a second, in all
 	For       time.Duration // simulated time
@@ -72,8 +72,7 @@ type Fault struct {
 	Node      int
 	Other     int
 
-	// Of a Split: the side of each node, below mostSides, and the sides that do not reach Redis. Sides repeats for
-	// further nodes.
+	// Of a Split: the side of each node, and the sides that do not reach Redis. Sides repeats for further nodes.
 	Sides, NoRedis []int
 }
 

@@ -98,7 +98,6 @@ func TestOutagesLastAsLongAsTheManualSays(t *testing.T) {
 			t.Parallel()
 			c.For = faultAt + lasts + 12*time.Second
 			ends := outageEnds(t, c.Options)
-			noteOutage(int64(slices.Max(ends)))
 			for node, want := range map[int]span{0: c.first, c.Nodes - 1: c.last} {
 				if ends[node] < want.least || ends[node] > want.most {
 					t.Errorf("strict: node %d rejects until %v, want %v to %v", node, ends[node], want.least, want.most)
@@ -112,13 +111,13 @@ func TestOutagesLastAsLongAsTheManualSays(t *testing.T) {
 	}
 }
 
-// Each half of an even split serves the whole limit. The simulation fails above twice the limit.
+// Each half of an even split serves the whole limit.
 func TestAnEvenSplitAdmitsTwiceTheLimit(t *testing.T) {
 	r := Run(Options{
 		Seed: 1, Nodes: 2, Keys: 1, Limit: 100, Window: 10 * time.Second, Rate: 40, Available: true,
 		For: faultAt + 50*time.Second, Faults: []Fault{{Kind: Cut, Node: 1, At: faultAt}},
 	})
-	if r.Err != nil || r.Peak < 190 {
+	if r.Err != nil || r.Peak < 190 || r.Peak > 200 {
 		t.Errorf("at most %d were admitted in a window, want about 200: %v", r.Peak, r.Err)
 	}
 }
@@ -135,7 +134,6 @@ func TestASilentNodeLosesItsVoteAfterTenMinutes(t *testing.T) {
 			Grace: second + 15*time.Second, For: second + 30*time.Second,
 			Faults: []Fault{{Kind: Die, Node: 2, At: faultAt}, {Kind: Join, At: faultAt}, {Kind: Die, Node: 1, At: second}},
 		})
-		noteOutage(r.RefusedInGrace)
 		if r.Err != nil || r.Requests == 0 || (r.Refused == 0) != wantServed {
 			t.Errorf("after %v of silence, %d of %d were rejected: %v", silence, r.Refused, r.Requests, r.Err)
 		}

@@ -14,7 +14,7 @@ func TestOverdraftsCount(t *testing.T) {
 		// One request at each node may be in flight when the quota ends.
 		inFlight := int64(o.Nodes) * (10 + o.Limit/200)
 		spent := 10 * r.Peak
-		if r.Err != nil || spent < o.Limit || !excused(costsInFlight, spent-o.Limit, inFlight) {
+		if r.Err != nil || spent < o.Limit || spent > o.Limit+inFlight {
 			t.Errorf("redis %v: %d of %d spent in a window, %v", redis, spent, o.Limit, r.Err)
 		}
 	}

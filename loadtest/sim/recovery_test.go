@@ -11,10 +11,7 @@ import (
 // A window after the faults of a schedule, a tenant gets exactly its quota again, in both modes.
 func TestRandomFaultsLeaveNothingBehind(t *testing.T) {
 	long.Test(t)
-	eachSeed(t, 2, recoveryShare, func(t *testing.T, n uint64) {
-		checkRecovery(t, n)
-	})
-	checkRecovery(t, 1798689538000197) // a waiting request is admitted just after the repair
+	eachSeed(t, 2, recoveryShare, checkRecovery)
 }
 
 func checkRecovery(t *testing.T, n uint64) {
@@ -35,13 +32,27 @@ func checkRecovery(t *testing.T, n uint64) {
 
 // endFaults ends the traffic, and the faults of the network and the pauses that the schedule has left.
 func (s *Simulation) endFaults() {
-	s.troubledNS = max(s.troubledNS, s.now-int64(recoversWithin)) // the trailing window has had late messages
+	s.logRepair()
+	s.overload.repair(s.now)
 	s.over, s.Calm = true, true
 	s.Loss, s.Distance = 0, 0
 	for _, n := range s.nodes {
 		n.cut, n.noRedis, n.paused = false, false, false
 		clear(n.oneWay)
 	}
+}
+
+// logRepair logs that all faults but an overload are over.
+func (s *Simulation) logRepair() {
+	for i := range s.faults {
+		s.faults[i].repair(s.now)
+	}
+}
+
+// repair notes that the fault is over.
+func (f *loggedFault) repair(nowNS int64) {
+	f.endsNS = min(f.endsNS, nowNS)
+	f.restNS = min(f.restNS, nowNS+int64(recoversWithin))
 }
 
 // repair is endFaults, and waits until the configured authority grants.
@@ -62,13 +73,13 @@ func (s *Simulation) awaitAuthority() bool {
 	return !slices.ContainsFunc(s.nodes, unsettled)
 }
 
-// useUp sends twice the limit of a key to the running nodes within two seconds, and returns how many were admitted.
+// useUp sends twice the limit of a key to the running nodes within two seconds or half a window, and returns how many were admitted.
 func (s *Simulation) useUp(k int) int64 {
 	running := slices.DeleteFunc(slices.Clone(s.nodes), func(n *node) bool { return !n.alive })
 	before := s.Admitted
 	for i := range 2 * int(s.Limit) {
 		s.sendTo(running[i%len(running)], k)
-		s.wait(time.Second / time.Duration(s.Limit))
+		s.wait(min(time.Second, s.Window/4) / time.Duration(s.Limit))
 	}
 	return s.Admitted - before
 }

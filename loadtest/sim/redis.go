@@ -189,11 +189,7 @@ func (r *redis) take(c *lease.Call) (out lease.Result) {
 	for i, u := range take.Uses {
 		take.Uses[i].Age = core.Stamp(time.Duration(u.Age) * c.Limit.Tick() / limit.Tick())
 	}
-	before := max(g.Row(take.From).Granted, take.Row.Granted)
 	reply, ok := g.Serve(limit.Stamp(now), limitOf(limit, now), take, core.MaxRuns)
-	if granted := reply.Granted - before; granted > 0 {
-		r.w.noteGrant(r, c.Key, reply, granted)
-	}
 	for _, ticks := range []*core.Stamp{&reply.Wait, &reply.Reset} {
 		*ticks = core.Stamp(core.CeilDiv(int64(*ticks)*int64(limit.Tick()), int64(c.Limit.Tick())))
 	}
@@ -261,7 +257,6 @@ func (n *node) restore() {
 	for _, k := range slices.SortedFunc(maps.Keys(r.buckets), byNumber) {
 		if t, found := r.stored(k); found && n.node.KeepsCopy(k) {
 			n.node.Restore(n.clock(), t)
-			n.noteRestore(k)
 		}
 	}
 }

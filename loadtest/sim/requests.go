@@ -80,14 +80,14 @@ func (s *Simulation) spread() int {
 // send sends one request for a key.
 func (s *Simulation) send(k int) { s.sendTo(s.nodes[s.spread()], k) }
 
-// sendTo sends one request for a key to a node.
-func (s *Simulation) sendTo(n *node, k int) {
+// sendTo sends one request for a key to a node. It returns nil if the node does not take it now.
+func (s *Simulation) sendTo(n *node, k int) *request {
 	if n.held && n.alive && !n.paused {
 		s.after(10*time.Millisecond, func() { s.send(k) })
-		return
+		return nil
 	}
 	if !n.alive || n.paused {
-		return
+		return nil
 	}
 	if s.counts() {
 		s.Requests++
@@ -97,8 +97,10 @@ func (s *Simulation) sendTo(n *node, k int) {
 		k, limit.Window = n.periodKey(k), s.Window+periodSlack
 	}
 	s.expect(k)
-	n.bucket(k, limit).request(&request{cost: 1})
+	q := &request{cost: 1}
+	n.bucket(k, limit).request(q)
 	n.flush()
+	return q
 }
 
 // periodSlack is how much longer than its period a token stays used; limiter has an hour. Nodes whose clocks are slow

@@ -26,12 +26,9 @@ func TestUsesOutlastAllNodesAndThenRedis(t *testing.T) {
 						o.Faults = append(o.Faults, Fault{Kind: end, Node: i, At: 150 * time.Second, Until: 155 * time.Second})
 					}
 					o.Steady = []float64{3, 3, 3, 3, 3, 3, 3, 3}
-					if r := Run(o); r.Err != nil {
-						t.Error(r.Err)
-					}
+					wantAtMost(t, o, o.Limit)
 					o.Steady = []float64{.8, .8, .8, .8, .8, .8, .8, .8}
 					r := Run(o)
-					noteOutage(r.RefusedInGrace)
 					if r.Err != nil || r.Refused > 0 {
 						t.Errorf("tenants at 80 %% of their quota: %d of %d refused, %v", r.Refused, r.Requests, r.Err)
 					}
@@ -53,8 +50,6 @@ func TestUsesOutlastBothCopiesAndThenRedis(t *testing.T) {
 				{Kind: Forget, At: 50 * time.Second},
 			},
 		}
-		if r := Run(o); r.Err != nil {
-			t.Errorf("the second is back at %v: %v", secondIsBack, r.Err)
-		}
+		wantAtMost(t, o, o.Limit)
 	}
 }

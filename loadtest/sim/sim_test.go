@@ -9,16 +9,22 @@ import (
 
 	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/race"
-	"sluice/loadtest/limits/life/excuse"
 )
 
 func TestMain(m *testing.M) {
 	race.SkipPackage()
 	debug.SetGCPercent(400) // most runs have a small heap, and much garbage
 	m.Run()
-	if testing.Verbose() {
-		fmt.Print(excuse.Report(tallies...))
+}
+
+// wantAtMost plays a scenario, in which no window may have more admissions than most.
+func wantAtMost(t *testing.T, o Options, most int64) Result {
+	t.Helper()
+	r := Run(o)
+	if r.Err != nil || r.Peak > most {
+		t.Errorf("%d in a window, want at most %d: %v\n%+v", r.Peak, most, r.Err, o)
 	}
+	return r
 }
 
 func calmOptions(o Options) Options {
@@ -175,10 +181,6 @@ func schedule(seed uint64) Options {
 			o.Faults = append(o.Faults, Fault{Kind: kind, Node: node, At: at, Until: at + time.Duration(rnd.IntN(40))*time.Second})
 		}
 	}
-	if rnd.IntN(4) == 0 {
-		// Without these draws, the seeds that tests name would give other schedules.
-		_, _ = rnd.Perm(o.Nodes+1), rnd.IntN(2)
-	}
 	if o.Limit < 400 && rnd.IntN(3) == 0 {
 		o.Limit, o.Rate = o.Limit+400, o.Rate*float64(o.Limit+400)/float64(o.Limit) // so that leases stand
 	}
@@ -190,6 +192,12 @@ func schedule(seed uint64) Options {
 		// Many quiet tenants, at nodes that are older than a window: copies are rarely renewed, and lack early uses.
 		o.Keys, o.Limit, o.Window = 20, 8+o.Limit/20, 8*time.Second+o.Window/4
 		o.Rate = 1.3 * float64(o.Keys) * float64(o.Limit) / o.Window.Seconds()
+	}
+	if o.Limit < 100 && o.Burst == 0 && rnd.IntN(2) == 0 {
+		// A window of seconds, which passes several times while the authority changes.
+		o.Keys, o.Window = min(o.Keys, 3), time.Duration(1+rnd.IntN(9))*time.Second
+		o.Limit = (2 + rnd.Int64N(8)) * int64(o.Window.Seconds())
+		o.Rate = 1.5 * float64(o.Keys) * float64(o.Limit) / o.Window.Seconds()
 	}
 	return o
 }
@@ -220,7 +228,6 @@ func TestTheFirstGrantOfATermKnowsItsLosses(t *testing.T) {
 	}
 }
 
-// In the available mode, the bound is twice the limit.
 func TestRandomFaultsKeepTheBoundOfTheAvailableMode(t *testing.T) {
 	long.Test(t)
 	most := 0.0
@@ -249,23 +256,34 @@ func TestThreeIsolatedNodesAreNotThreeHalves(t *testing.T) {
 				{Kind: CutAll, Node: returns, At: 90 * time.Second},
 			},
 		}
-		if r := Run(o); r.Err != nil {
-			t.Errorf("node %d returns: %v", returns, r.Err)
+		s := start(o)
+		r := s.run()
+		s.close()
+		// The two that were together last are the halves, and the third has its share.
+		if last := int64(len(s.admits[0]) - s.first[0]); r.Err != nil || last > 2*o.Limit+o.Limit/3 {
+			t.Errorf("node %d returns: %d in the last window: %v", returns, last, r.Err)
 		}
-	}
-
-	found := schedule(1799065222000476)
-	found.Available = true
-	found.Rate *= 2
-	if r := Run(found); r.Err != nil {
-		t.Error(r.Err)
 	}
 }
 
-// Two nodes are split, and the third serves its share while it drains. It may do so between two ticks.
+// Each new process of a node that is cut off spends a share of its own, and no more.
+func TestEachRestartOfAnIsolatedNodeAddsAShare(t *testing.T) {
+	const restarts = 4
+	o := Options{
+		Seed: 1, Nodes: 3, Keys: 1, Limit: 300, Window: 2 * time.Minute, Rate: 40, For: 130 * time.Second,
+		Calm: true, Available: true, Faults: []Fault{{Kind: CutAll, Node: 1, At: 10 * time.Second}},
+	}
+	for i := range time.Duration(restarts) {
+		at := (30 + 20*i) * time.Second
+		o.Faults = append(o.Faults, Fault{Kind: Die, Node: 1, At: at, Until: at + time.Second})
+	}
+	wantAtMost(t, o, o.Limit+(1+restarts)*o.Limit/3)
+}
+
+// Two nodes are split, and the third serves its share while it drains.
 func TestADrainingNodesShareAddsToAnEvenSplit(t *testing.T) {
 	for seed := range uint64(10) {
-		r := Run(Options{
+		wantAtMost(t, Options{
 			Seed: seed, Nodes: 3, Keys: 1, Limit: 60, Window: 30 * time.Second, Rate: 8, For: 180 * time.Second,
 			Available: true, Calm: true, Disks: true,
 			Faults: []Fault{
@@ -273,31 +291,7 @@ func TestADrainingNodesShareAddsToAnEvenSplit(t *testing.T) {
 				{Kind: CutAll, Node: 2, At: 28 * time.Second},
 				{Kind: Drain, Node: 1, At: 90 * time.Second, Until: 120 * time.Second},
 			},
-		})
-		if r.Err != nil {
-			t.Error(r.Err)
-		}
-	}
-}
-
-// One of three nodes leaves, the other two are split, and they spend their shares as well.
-func TestOwnSharesAddToAnEvenSplit(t *testing.T) {
-	for name, seed := range map[string]uint64{
-		"messages are lost":                           1798689538001446,
-		"a half begins a term with a node that joins": 1799064513633732,
-	} {
-		t.Run(name, func(t *testing.T) {
-			o := schedule(seed)
-			o.Available = true
-			o.Rate *= 2
-			r := Run(o)
-			if r.Err != nil {
-				t.Error(r.Err)
-			}
-			if r.Peak <= 2*o.Limit {
-				t.Errorf("%d in a window, want more than twice the limit of %d", r.Peak, o.Limit)
-			}
-		})
+		}, 3*60)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"sluice/limiter/lease"
-	"sluice/loadtest/limits/life/excuse"
 )
 
 // Simulation is one run.
@@ -24,29 +23,24 @@ type Simulation struct {
 	exact  [][]int64
 	firstX []int
 
-	excuses *excuse.Run // nil before the first admission
-
 	encoded []byte // reused to measure messages
 
 	configured *redis // of new nodes; nil: none
 	servers    uint64 // how many identities Redis servers have had
 
-	over       bool          // no more random requests and bursts come
-	ended      bool          // see close
-	troubledNS int64         // when a node was last seen in trouble: see faultWithin
-	splitNS    int64         // when two authorities last granted, while a key was above its limit
-	mostLeft   int           // the most nodes that had left the cluster at one time during faults
-	late       time.Duration // the average delay of messages by an overload, while that lasts
+	over  bool          // no more random requests and bursts come
+	ended bool          // see close
+	late  time.Duration // the average delay of messages by an overload, while that lasts
 
 	redisLate float64 // share of Redis's replies that miss the timeout
 	history   history
 
-	splits     []*split // in the order in which they began
-	grants     []grant  // of Redis, until another authority has taken over
-	lostGrants []grant
-	uncopied   []uncopiedUses
+	split *split // nil: there is none
 
-	restartedNS []int64 // for processes that have ended: when they last spent of their own shares
+	faults      []loggedFault
+	overload    loggedFault // the last one
+	mostRunning int         // nodes at one time
+	destroyedNS int64       // when data was last destroyed
 }
 
 // node is one gateway.
@@ -62,8 +56,6 @@ type node struct {
 	held    bool // about to be upgraded: requests wait
 	leaving bool // it will not come back by itself
 	ticks   int
-	lent    int64        // tokens of its own shares that the process has spent
-	lentNS  int64        // when it last did
 	ready   bool         // it gets requests
 	left    map[int]bool // other nodes that have left
 	offset  int64
@@ -123,6 +115,9 @@ func start(o Options) *Simulation {
 	}
 	w.admits, w.first = make([][]int64, keys), make([]int, keys)
 	w.exact, w.firstX = make([][]int64, keys), make([]int, keys)
+	if !o.Calm || o.Loss > 0 || o.Busy > 0 || o.Work > 0 {
+		w.logOverload()
+	}
 	for range o.Nodes {
 		w.join()
 	}
@@ -171,6 +166,18 @@ func (s *Simulation) run() Result {
 	return s.Result
 }
 
+func (s *Simulation) countNodes(counts func(*node) bool) (count int) {
+	for _, n := range s.nodes {
+		if counts(n) {
+			count++
+		}
+	}
+	return count
+}
+
+// running is the number of nodes that have a process.
+func (s *Simulation) running() int { return s.countNodes(func(n *node) bool { return n.alive }) }
+
 // join adds a node.
 func (s *Simulation) join() *node { return s.joinSide(0) }
 
@@ -187,6 +194,9 @@ func (s *Simulation) joinSide(side int) *node {
 // boot starts a node that has nothing but its disk.
 func (n *node) boot() {
 	w := n.w
+	if n.alive { // a rolling update or the end of another fault has started it meanwhile
+		n.logCrash(0)
+	}
 	n.nonce += 1000
 	n.name = lease.Member(uint64(n.id+1)<<32 | uint64(n.nonce))
 	n.alive = true
@@ -207,11 +217,17 @@ func (n *node) boot() {
 	n.startLimiter()
 	n.load()
 	n.gossip()
+	w.mostRunning = max(w.mostRunning, w.running())
+	n.logStart()
 }
 
 func (n *node) newNode() *lease.Node {
+	expected := n.w.Nodes
+	if n.w.Alone {
+		expected = 0 // there is no cluster.nodes
+	}
 	return lease.NewNode(lease.Options{
-		Self: n.name, Redis: n.server != nil, Nodes: n.w.Nodes, Available: n.w.Available, Alone: n.w.Alone,
+		Self: n.name, Redis: n.server != nil, Nodes: expected, Available: n.w.Available, Alone: n.w.Alone,
 		Saves: n.w.Disks, Nonce: func() uint32 { n.nonce++; return n.nonce },
 	})
 }
@@ -220,7 +236,7 @@ func (n *node) newNode() *lease.Node {
 func (n *node) gossip() {
 	members := []lease.Member{n.name}
 	for _, o := range n.w.nodes {
-		if o == n {
+		if o == n || n.w.Alone {
 			continue
 		}
 		if o.alive && !o.paused && n.probes(o) {
@@ -246,9 +262,6 @@ func (n *node) gossip() {
 
 // tick is the node's timer. It does not run while the node is paused.
 func (n *node) tick() {
-	if n.inTrouble() {
-		n.w.troubledNS = n.w.now
-	}
 	if n.alive && !n.paused {
 		n.ticks++
 		if n.ticks%3 == 0 {
@@ -259,7 +272,6 @@ func (n *node) tick() {
 		n.flush()
 		n.save(false)
 		n.restore()
-		n.noteLent()
 		n.checkInvariants()
 		// Like /readyz: once ready, a node stays ready until it leaves.
 		able := n.node.Ready(n.clock()) && n.node.Joined()

@@ -70,12 +70,10 @@ func TestSmallQuotasOutlastFaults(t *testing.T) {
 			result := fmt.Sprintf("%s: %d of %d good requests refused, at most %.2f times the quota admitted",
 				c.name, refused, sent, most)
 			t.Log(result)
-			if sent == 0 || refused > 0 || !excused(briefFault, most-1, 0.2) {
+			if sent == 0 || refused > 0 || most > 1.2 || (most > 1 && !o.Available) {
 				t.Error(result)
 			}
-			if c.within > 0 {
-				noteOutage(inOutage)
-			} else if inOutage > 0 {
+			if c.within == 0 && inOutage > 0 {
 				t.Errorf("%d good requests were refused before the fault", inOutage)
 			}
 		})

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"sluice/limiter/lease"
-	"sluice/loadtest/limits/life/excuse"
 )
 
 // tenants is a cluster whose tenants have limits of their own, which may change. Each decision is judged: see
@@ -18,16 +17,7 @@ type tenants struct {
 	all    []*tenant
 	probed []*tenant // see addProbed
 
-	stormy      bool  // messages are lost or late
-	faulty      bool  // a fault is going on
-	faultEndsNS int64 // when the last fault or storm ended
-	mayShare    bool  // in it, nodes may have served their own shares
-	restarts    int64 // of processes
-	deadLeases  int64 // how many processes have ended without returning their leases
-	powerCuts   int64 // how many crashes of all nodes may each have written off 1 % of a quota
-	forgetful   int64 // how many crashes may each have forgotten 1 % of a quota
-
-	needs *excuse.Run
+	stormy bool // messages are lost or late
 }
 
 // tenant has one quota.
@@ -40,9 +30,9 @@ type tenant struct {
 	quietNS  int64              // until when it sends none
 
 	rejectedBy map[*node][]*edition // the limits in force when a request last waited in vain at each node
+	rejectedNS map[*node]int64      // when that was
 	admittedNS []int64
 	keptFromNS int64 // earlier admissions have left a window that was in force
-	lastUses   int64 // admissions that crashes may have forgotten because they were recent
 }
 
 // edition is a limit that a tenant has had.
@@ -61,7 +51,7 @@ const clockSkew = 20 * time.Millisecond
 // startTenants starts a cluster in calm weather, and waits until it is ready.
 func startTenants(o Options) *tenants {
 	o.Calm, o.Disks = true, true
-	c := &tenants{Simulation: start(o), dice: rand.New(rand.NewPCG(o.Seed, 1)), needs: tenantExcuses.Begin()}
+	c := &tenants{Simulation: start(o), dice: rand.New(rand.NewPCG(o.Seed, 1))}
 	c.setClocks()
 	c.wait(warmUp)
 	return c
@@ -75,7 +65,8 @@ func drawTenants(seed uint64, withRedis float64) *tenants {
 		Drift: oneOf(dice, 0, 400e-6),
 	})
 	if dice.IntN(2) == 0 {
-		c.stormy, c.mayShare = true, true
+		c.stormy = true
+		c.logOverload()
 		c.Calm = dice.IntN(2) == 0
 		c.Loss = oneOf(dice, 0, 0.02, 0.1)
 		c.Busy = oneOf[time.Duration](dice, 1, 5, 30) * time.Millisecond
@@ -105,14 +96,16 @@ func (c *tenants) clearUp() {
 	if c.stormy {
 		c.Busy = 0
 		c.repair()
-		c.stormy, c.faultEndsNS = false, c.now
+		c.stormy = false
+		c.overload.restNS = c.now + int64(recoversWithin)
 	}
 }
 
 // add adds a tenant that sends no requests yet.
 func (c *tenants) add(limit lease.Limit) *tenant {
 	t := &tenant{
-		key: len(c.all), has: map[*node]*edition{}, hasNS: map[*node]int64{}, rejectedBy: map[*node][]*edition{},
+		key: len(c.all), has: map[*node]*edition{}, hasNS: map[*node]int64{},
+		rejectedBy: map[*node][]*edition{}, rejectedNS: map[*node]int64{},
 	}
 	c.all = append(c.all, t)
 	c.change(t, limit, 0)

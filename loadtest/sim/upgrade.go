@@ -40,7 +40,6 @@ func (n *node) upgradeAndDrain(drain time.Duration) {
 			w.refused(len(n.buckets[k].waiting))
 		}
 		n.save(true)
-		n.forget()
 		n.nonce++
 		n.name = lease.Member(uint64(n.id+1)<<32 | uint64(n.nonce))
 		if drain > 0 {
@@ -57,8 +56,10 @@ func (n *node) upgradeAndDrain(drain time.Duration) {
 			}
 		})
 		if !exported && !w.Disks {
-			n.noteCrash() // a process without a vote hands nothing over
+			n.logCrash(0) // a process without a vote hands nothing over
 		}
+		n.logEnd()
+		n.logStart()
 		n.name = n.node.Member()
 		n.againNS = 0
 		n.load()
@@ -67,6 +68,7 @@ func (n *node) upgradeAndDrain(drain time.Duration) {
 			gap = min(gap, 500*time.Millisecond)
 		} else if w.rnd.IntN(10) == 0 {
 			gap += time.Duration(w.rnd.Int64N(int64(15 * time.Second)))
+			w.logFault(loggedFault{nodes: 1}, gap)
 		}
 		n.paused = true
 		after := n.node

@@ -19,18 +19,77 @@ func TestChangedWindowsKeepTheLimit(t *testing.T) {
 	})
 }
 
-func TestFoundChangesOfWindows(t *testing.T) {
-	long.Test(t)
-	for _, seed := range []uint64{
-		1799150229864508, // an upgraded owner loaded a record with the former fixed window, and forgot earlier uses
-		1799160871640162, // it loaded a lease with the former, longer window, and skipped the record of its return
-		1799172900213422, // a full log merged the last uses of a fixed window with the first one of the next
-		1799176983021055, // an expired record of an older file made an upgraded owner's fixed window slide
-	} {
-		if err := playWindows(seed); err != nil {
-			t.Error(err)
+// The journals still have records with the fixed window, which would forget all uses at its end.
+func TestAnUpgradeKeepsTheCountOfATierWhoseWindowNowSlides(t *testing.T) {
+	c := startTenants(Options{Nodes: 3})
+	defer c.close()
+	x := c.add(lease.Limit{Tokens: 100, Window: time.Minute, Fixed: true})
+	c.waitUntil(45 * time.Second)
+	c.send(x, 30)
+	c.change(x, lease.Limit{Tokens: 100, Window: time.Minute}, 0)
+	c.send(x, 30)
+	c.waitUntil(61 * time.Second)
+	c.upgradeAll()
+	c.send(x, 100)
+	c.wantAdmitted(t, x, 100)
+}
+
+// The journals have the leases under the long window. The records of their return have outlasted the short one.
+func TestAnUpgradeHoldsNoLeaseOfAFormerLongerWindow(t *testing.T) {
+	c := startTenants(Options{Nodes: 3})
+	defer c.close()
+	x := c.add(lease.Limit{Tokens: 450, Window: time.Hour})
+	c.send(x, 10)
+	c.change(x, lease.Limit{Tokens: 40, Window: 10 * time.Second, Version: c.edited()}, 0)
+	c.send(x, 10)
+	c.wait(80 * time.Second)
+	c.upgradeAll()
+	c.send(x, 50)
+	c.wantAdmitted(t, x, 20+40)
+}
+
+// A node's log is full when a fixed window ends. It must not merge the last uses with the first one of the next window,
+// because a new Redis learns the uses from there.
+func TestUsesStayInTheirFixedWindow(t *testing.T) {
+	const limit, early = 1000, 200
+	c := startTenants(Options{Nodes: 3, Redis: true})
+	defer c.close()
+	x := c.add(lease.Limit{Tokens: limit, Window: 100 * time.Second, Fixed: true})
+	for range early {
+		c.ask(x, c.nodes[0])
+		c.wait(400 * time.Millisecond)
+	}
+	for _, at := range []time.Duration{99_950, 100_050} {
+		c.waitUntil(at * time.Millisecond)
+		c.ask(x, c.nodes[0])
+	}
+	c.wait(time.Second)
+	c.redis.forget()
+	c.wait(5 * time.Second)
+	c.send(x, limit)
+	c.wantAdmitted(t, x, early+1+limit)
+}
+
+// Only one node's file makes the window fixed. The journals still have expired records of the sliding one.
+func TestAnUpgradeKeepsTheFixedWindowOfTheNewerFile(t *testing.T) {
+	c := startTenants(Options{Nodes: 3})
+	defer c.close()
+	x := c.add(lease.Limit{Tokens: 100, Window: 30 * time.Second})
+	c.send(x, 10)
+	newer := c.change(x, lease.Limit{Tokens: 100, Window: 30 * time.Second, Fixed: true, Version: c.edited()}, time.Hour)
+	older := c.nodes[(newer.id+1)%3]
+	c.waitUntil(71 * time.Second)
+	c.ask(x, newer)
+	c.wait(time.Second)
+	c.upgradeAll()
+	for _, at := range []time.Duration{80 * time.Second, 91 * time.Second} {
+		c.waitUntil(at)
+		for range 90 {
+			c.ask(x, older)
+			c.wait(20 * time.Millisecond)
 		}
 	}
+	c.wantAdmitted(t, x, 10+1+2*90)
 }
 
 // One node's file has a window whose stamps have other ticks. The owners must convert what the other nodes report.
@@ -40,10 +99,9 @@ func TestNodesWithDifferentWindowsShareOneCount(t *testing.T) {
 		t.Run(fmt.Sprint(windows), func(t *testing.T) {
 			c := startTenants(Options{Nodes: 3})
 			defer c.close()
-			edited := uint64(c.redis.clock().UnixNS / 1e6)
 			for range 2 {
 				x := c.add(lease.Limit{Tokens: 1000, Window: windows[0]})
-				c.change(x, lease.Limit{Tokens: 1000, Window: windows[1], Version: edited}, time.Hour)
+				c.change(x, lease.Limit{Tokens: 1000, Window: windows[1], Version: c.edited()}, time.Hour)
 				x.load = 1.5
 				c.keepSending(x, longestWindow)
 			}
@@ -65,7 +123,7 @@ func TestAReplyAboutTheSlidingWindowRejectsNothingInTheFixedOne(t *testing.T) {
 		c.ask(x, c.nodes[0])
 		c.wait(time.Second)
 	}
-	c.wait(time.Minute + time.Second - c.elapsed()) // a minute of the wall clock has just begun
+	c.waitUntil(61 * time.Second) // a minute of the wall clock has just begun
 	c.ask(x, c.nodes[1])
 	limit.Fixed = true
 	c.change(x, limit, 0)
@@ -87,9 +145,7 @@ func TestARestartKeepsTheCountOfALongerFixedWindow(t *testing.T) {
 	c.crashAll()
 	c.wait(time.Minute)
 	c.send(x, 100)
-	if admitted := len(x.admittedNS); admitted != 100 || c.Err != nil {
-		t.Errorf("%d of 100 were admitted: %v", admitted, c.Err)
-	}
+	c.wantAdmitted(t, x, 100)
 }
 
 // An operator shortens the window by mistake, and takes that back. The journals have all three editions.
@@ -103,16 +159,14 @@ func TestARestartKeepsTheCountOfARestoredWindow(t *testing.T) {
 			c.send(x, 30)
 			c.wait(short * 3 / 4)
 			for _, window := range []time.Duration{short, 24 * time.Hour} {
-				c.change(x, lease.Limit{Tokens: 100, Window: window, Version: uint64(c.redis.clock().UnixNS / 1e6)}, 0)
+				c.change(x, lease.Limit{Tokens: 100, Window: window, Version: c.edited()}, 0)
 				c.send(x, 15)
 			}
 			c.wait(crashAfter)
 			c.crashAll()
 			c.wait(recoversWithin)
 			c.send(x, 100)
-			if admitted := len(x.admittedNS); admitted != 100 || c.Err != nil {
-				t.Errorf("%d of 100 were admitted: %v", admitted, c.Err)
-			}
+			c.wantAdmitted(t, x, 100)
 		})
 	}
 }
@@ -124,6 +178,26 @@ func (c *tenants) send(t *tenant, requests int) {
 		c.wait(20 * time.Millisecond)
 	}
 	c.wait(2 * time.Second)
+}
+
+// waitUntil lets time pass until the run is so old. A run begins at a full hour of the wall clock.
+func (c *tenants) waitUntil(elapsed time.Duration) { c.wait(elapsed - c.elapsed()) }
+
+// edited is the version of a file that is edited now.
+func (c *tenants) edited() uint64 { return uint64(c.redis.clock().UnixNS / 1e6) }
+
+func (c *tenants) upgradeAll() {
+	for _, n := range c.nodes {
+		n.upgrade()
+		c.wait(2 * time.Second)
+	}
+}
+
+func (c *tenants) wantAdmitted(t *testing.T, x *tenant, want int) {
+	t.Helper()
+	if admitted := len(x.admittedNS); admitted != want || c.Err != nil {
+		t.Errorf("%d were admitted, want %d: %v", admitted, want, c.Err)
+	}
 }
 
 // longestWindow is above 100 s, from where on stamps have longer ticks.
@@ -142,7 +216,7 @@ func playWindows(seed uint64) error {
 		}
 	}
 	for range c.dice.IntN(3) {
-		c.after(c.between(0, changing), func() { c.upgradeNode(c.anyNode()) })
+		c.after(c.between(0, changing), func() { c.anyNode().upgrade() })
 	}
 	c.wait(changing)
 	if c.stormy {
@@ -176,7 +250,7 @@ func (c *tenants) changeLimit(t *tenant) {
 	limit.Version = was.Version
 	lag := databaseLag
 	if byFile := c.dice.IntN(3) > 0; byFile {
-		limit.Version = uint64(c.redis.clock().UnixNS / 1e6)
+		limit.Version = c.edited()
 		lag = oneOf(c.dice, 0, 5*time.Second, time.Hour, time.Hour)
 	}
 	for _, n := range c.nodes { // these takes are in flight at the change
@@ -190,13 +264,4 @@ func (c *tenants) changeLimit(t *tenant) {
 		// By the shorter window, the authority drops rows whose nodes still have uses in the longer one.
 		t.quietNS = c.now + int64(c.between(dropped, was.Window))
 	}
-}
-
-// upgradeNode replaces a node's process. Outside a fault, that costs no quota.
-func (c *tenants) upgradeNode(n *node) {
-	c.restarts++
-	if c.faultSince(c.now) {
-		c.deadLeases++
-	}
-	n.upgrade()
 }

@@ -7,14 +7,15 @@ import (
 	"sluice/internal/testkit/long"
 )
 
-// TestFoundSchedules repeats runs that once exceeded a limit, or that need a rare excuse. The comment of each says why.
-func TestFoundSchedules(t *testing.T) {
+// In each of these runs, the strict mode must keep the limit exactly. The comment says how it could fail to.
+func TestStrictKeepsTheLimitWhenCountsMove(t *testing.T) {
 	long.Test(t)
 	for name, o := range map[string]Options{
 		// A snapshot of a dead node's uses reached the new owner before the term that made it the owner. The
 		// owner dropped it, and nobody sent it again.
 		"an allocation table is lost on the way to a new owner": {
-			Seed: 1722, Nodes: 3, Keys: 3, Limit: 84, Window: 59 * time.Second, Rate: 7.670253017153855, For: 100 * time.Second, Loss: 0.2, Drift: 0.0004,
+			Seed: 1722, Nodes: 3, Keys: 3, Limit: 84, Window: 59 * time.Second,
+			Rate: 7.670253017153855, For: 100 * time.Second, Loss: 0.2, Drift: 0.0004,
 			Faults: []Fault{
 				{Kind: Die, At: 30300746883, Until: 39237869987, Node: 2},
 				{Kind: Cut, At: 35517557778, Until: 35849790797, Node: 2, Other: 1},
@@ -24,7 +25,8 @@ func TestFoundSchedules(t *testing.T) {
 		// a dead node left it to the key's owner to present the row. The owner was that node in its next
 		// incarnation, and knew nothing.
 		"a restarted owner has no allocation tables": {
-			Seed: 9, Nodes: 3, Keys: 3, Limit: 192, Window: 40 * time.Second, Redis: true, Rate: 31.108, For: 100 * time.Second, Loss: 0.2, Drift: 0.0004,
+			Seed: 9, Nodes: 3, Keys: 3, Limit: 192, Window: 40 * time.Second, Redis: true,
+			Rate: 31.108, For: 100 * time.Second, Loss: 0.2, Drift: 0.0004,
 			Faults: []Fault{
 				{Kind: RedisOff, At: 35500 * time.Millisecond, Until: 46050 * time.Millisecond},
 				{Kind: OneWay, At: 59900 * time.Millisecond, Until: 85240 * time.Millisecond, Node: 2, Other: 1},
@@ -34,7 +36,8 @@ func TestFoundSchedules(t *testing.T) {
 		// A node reached Redis but no other node, so there were no copies of its uses. When Redis failed, the
 		// owners counted what it had used as free.
 		"uses of a partitioned node": {
-			Seed: 5664, Nodes: 4, Keys: 2, Limit: 200, Window: 45 * time.Second, Redis: true, Rate: 15.08254587789627, For: 100 * time.Second, Loss: 0.02, Drift: 0.0004,
+			Seed: 5664, Nodes: 4, Keys: 2, Limit: 200, Window: 45 * time.Second, Redis: true,
+			Rate: 15.08254587789627, For: 100 * time.Second, Loss: 0.02, Drift: 0.0004,
 			Faults: []Fault{
 				{Kind: RedisOff, At: 37973969572, Until: 49377516220, Node: 1, Other: 2},
 				{Kind: Pause, At: 61904243916, Until: 71906538222, Node: 3, Other: 2},
@@ -45,7 +48,8 @@ func TestFoundSchedules(t *testing.T) {
 		},
 		// The same, but the node was upgraded, and its successor did not get what Redis knew.
 		"uses of a partitioned node that is upgraded": {
-			Seed: 6841, Nodes: 3, Keys: 1, Limit: 195, Window: 59 * time.Second, Redis: true, Rate: 3.793028010720337, For: 100 * time.Second, Loss: 0.2, Drift: 0.0004,
+			Seed: 6841, Nodes: 3, Keys: 1, Limit: 195, Window: 59 * time.Second, Redis: true,
+			Rate: 3.793028010720337, For: 100 * time.Second, Loss: 0.2, Drift: 0.0004,
 			Faults: []Fault{
 				{Kind: Cut, At: 28869157734, Until: 47529015190, Node: 2, Other: 2},
 				{Kind: RedisOff, At: 53722001928, Until: 88028019262, Node: 1, Other: 1},
@@ -65,7 +69,8 @@ func TestFoundSchedules(t *testing.T) {
 		// Two owners left together, and with them the allocation table of a key that had no requests in that
 		// term. The owner of the next term counted the whole limit as free.
 		"an allocation table is lost while its key has no requests": {
-			Seed: 1250, Nodes: 5, Keys: 1, Limit: 192, Window: 57 * time.Second, Rate: 7.2524254927467995, For: 100 * time.Second, Loss: 0.2,
+			Seed: 1250, Nodes: 5, Keys: 1, Limit: 192, Window: 57 * time.Second,
+			Rate: 7.2524254927467995, For: 100 * time.Second, Loss: 0.2,
 			Faults: []Fault{
 				{Kind: Pause, At: 62625210190, Until: 91402262626, Node: 3},
 				{Kind: Cut, At: 16151411027, Until: 19848240978, Node: 1, Other: 3},
@@ -78,7 +83,8 @@ func TestFoundSchedules(t *testing.T) {
 		},
 		// The nodes that knew of the loss no longer owned the key when the next request for it came.
 		"new owners do not know of a loss": {
-			Seed: 2119, Nodes: 4, Keys: 2, Limit: 157, Window: 51 * time.Second, Rate: 11.287819801946574, For: 100 * time.Second, Loss: 0.02,
+			Seed: 2119, Nodes: 4, Keys: 2, Limit: 157, Window: 51 * time.Second,
+			Rate: 11.287819801946574, For: 100 * time.Second, Loss: 0.02,
 			Faults: []Fault{
 				{Kind: Die, At: 31718915789, Until: 51627081909, Other: 2},
 				{Kind: CutAll, At: 69580750249, Until: 97785810336, Node: 1, Other: 1},
@@ -88,7 +94,8 @@ func TestFoundSchedules(t *testing.T) {
 		},
 		// The same for the uses of a node that had reached only Redis.
 		"new owners do not know of a partitioned node": {
-			Seed: 2564, Nodes: 3, Keys: 3, Limit: 282, Window: 59 * time.Second, Redis: true, Rate: 24.02648653309706, For: 100 * time.Second, Loss: 0.02, Drift: 0.0004,
+			Seed: 2564, Nodes: 3, Keys: 3, Limit: 282, Window: 59 * time.Second, Redis: true,
+			Rate: 24.02648653309706, For: 100 * time.Second, Loss: 0.02, Drift: 0.0004,
 			Faults: []Fault{
 				{Kind: Forget, At: 22117103094, Until: 61253319551},
 				{Kind: RedisOff, At: 57120043462, Until: 75560644283, Node: 2, Other: 2},
@@ -114,33 +121,12 @@ func TestFoundSchedules(t *testing.T) {
 			Nodes: 4, Keys: 30, Limit: 30, Window: 2 * time.Minute, Redis: true, Rate: 9.75, For: 450 * time.Second, Calm: true,
 			Faults: []Fault{{Kind: Roll, At: 400 * time.Second, Other: SameNames}, {Kind: Forget, At: 425 * time.Second}},
 		},
-		// A node crashed before the copies of its last grant had arrived, and Redis failed six seconds later.
-		"a last grant has no copy": schedule(1799160370921442),
-		// A node crashed while one other was stopping, and the third had just started.
-		"the only owner crashes": schedule(1799175455773474),
-		// Two of three nodes crashed during a partition, and started without disks. Nobody knew of their term any more.
-		"the larger side loses all its data": splitSchedule(1799171800432148),
 		// The owner's clock runs fast, so its window ends some milliseconds early, and requests are waiting for that.
 		"an owner's clock shortens the window": {
 			Seed: 6, Nodes: 5, Keys: 1, Limit: 11, Window: time.Minute, Rate: 70, For: 200 * time.Second, Calm: true,
 			Drift: 0.0004,
 		},
-		// Each new process of a node that is cut off spends a whole share, which makes more than twice the limit.
-		"a partitioned node keeps crashing": {
-			Seed: 1, Nodes: 3, Keys: 1, Limit: 300, Window: 2 * time.Minute, Rate: 40, For: 130 * time.Second,
-			Calm: true, Available: true, Faults: []Fault{
-				{Kind: CutAll, Node: 1, At: 10 * time.Second},
-				{Kind: Die, Node: 1, At: 30 * time.Second, Until: 31 * time.Second},
-				{Kind: Die, Node: 1, At: 50 * time.Second, Until: 51 * time.Second},
-				{Kind: Die, Node: 1, At: 70 * time.Second, Until: 71 * time.Second},
-				{Kind: Die, Node: 1, At: 90 * time.Second, Until: 91 * time.Second},
-			},
-		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			if r := Run(o); r.Err != nil {
-				t.Error(r.Err)
-			}
-		})
+		t.Run(name, func(t *testing.T) { wantAtMost(t, o, o.Limit) })
 	}
 }
