@@ -26,7 +26,7 @@ func onlyRedis(seed uint64) Options {
 		For: warmUp,
 	}
 	if rnd.IntN(8) == 0 {
-		o.Limit, o.Window = 2+rnd.Int64N(8), time.Second
+		o.Limit, o.Window = 2+rnd.Int64N(4), time.Second
 	}
 	staying := rnd.IntN(o.Nodes) // one instance always runs
 	instances := o.Nodes
@@ -53,7 +53,8 @@ func onlyRedis(seed uint64) Options {
 		}
 		o.For = max(outage.Until, at+10*time.Second) + 5*time.Second
 	}
-	o.Rate = (2 + 8*rnd.Float64()) * float64(o.Limit) / min(o.Window, o.For).Seconds()
+	// With the highest load, each instance gets enough requests for a whole quota.
+	o.Rate = oneOf(rnd, 1.5, 4, 30) * float64(o.Limit) / min(o.Window, o.For).Seconds()
 	return o
 }
 

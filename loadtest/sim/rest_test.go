@@ -59,6 +59,11 @@ func fewFaults(seed uint64) Options {
 	for range rnd.IntN(3) {
 		f := draw(Upgrade, Join, Leave, Leave)
 		f.Other %= 2
+		f.Node = oneOf(rnd, 0, f.Node) // the first node proposes the terms
+		if len(o.Faults) > 0 && rnd.IntN(2) == 0 { // the first fault begins in the middle of it
+			f.At = max(warmUp, o.Faults[0].At-upTo(10*time.Second))
+			f.Until = o.Faults[0].At + 1 + upTo(10*time.Second)
+		}
 		// The manual asks for one planned change at a time.
 		overlaps := func(e Fault) bool { return e.Kind >= Upgrade && e.At < f.Until+readyMost && f.At < e.Until+readyMost }
 		if !slices.ContainsFunc(o.Faults, func(e Fault) bool { return e.Kind != Split && overlaps(e) }) {
