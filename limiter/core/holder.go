@@ -23,6 +23,7 @@ type Holder struct {
 	unsent     uint32 // the unreported uses that were made after the last Take
 	span       Stamp  // of the window, as passed to Expire last
 	reclaimed  bool
+	corrected  bool // it has ended, and has returned what the authority of this term had granted beyond its row
 }
 
 // Tokens is how many tokens can be spent now.
@@ -232,7 +233,10 @@ func (h *Holder) Apply(r Reply) {
 
 // EnterTerm goes on with another authority, which needs a FullTake first. Confirmed uses stay confirmed, because they
 // are in the table that it may have got from the old one.
-func (h *Holder) EnterTerm(termID uint64) { h.TermID = max(h.TermID, termID) }
+func (h *Holder) EnterTerm(termID uint64) {
+	h.TermID = max(h.TermID, termID)
+	h.corrected = false
+}
 
 // End makes the holder hold nothing: what it held counts as given back, and only its uses are still of
 // interest. A reply that is on its way does not count as the reply to the last Take.
@@ -244,11 +248,19 @@ func (h *Holder) End() {
 
 // ApplyEnded processes a reply to a holder that has ended, and reports whether the authority now knows
 // everything about it.
+//
+// It returns tokens of which it had not heard, and reports that once. If the authority has a copy of its row that was
+// reclaimed elsewhere, that has more uses than the holder (see mergeRow). Each return then raises Granted again.
 func (h *Holder) ApplyEnded(r Reply) bool {
 	was := h.Row()
 	h.Apply(r)
 	if n := h.Tokens(); n > 0 {
 		h.returned += n
 	}
-	return r.Seq == h.seq && h.Row() == was
+	if r.Seq != h.seq {
+		return false
+	}
+	done := h.corrected || h.Row() == was
+	h.corrected = !done
+	return done
 }

@@ -37,3 +37,27 @@ func TestALostGrantIsNotSpentLater(t *testing.T) {
 		t.Errorf("%d tokens are held, want %d", got, limit.Tokens)
 	}
 }
+
+// One side of a split reclaims the row of an incarnation that the other side still serves. When the sides meet, its
+// unspent tokens count as used. Redis then gets that row, and the last reports of the incarnation, which has ended.
+func TestTheReportsOfAnEndedHolderEndIfItsRowHasMoreUses(t *testing.T) {
+	limit := Limit{Tokens: 100, Span: 100}
+	served, redis := &Table{}, &Table{}
+	h := &Holder{Self: 11}
+	r, _ := served.Serve(1, limit, h.Take(1, 10), MaxRuns)
+	h.Apply(r)
+	h.Use(1, 4, MaxRuns)
+	served.MergeRows(1, limit, []PortableRow{{Incarnation: h.Self, Reclaimed: true}}, MaxRuns)
+	redis.Serve(1, limit, served.TakeOf(1, limit, h.Self), MaxRuns)
+	h.End()
+	for range 2 {
+		r, _ = redis.Serve(1, limit, h.FullTake(1, ReportOnly), MaxRuns)
+		if h.ApplyEnded(r) {
+			if redis.Held != 0 {
+				t.Errorf("%d tokens stay held", redis.Held)
+			}
+			return
+		}
+	}
+	t.Errorf("after two reports, the holder has %+v, and reports again to %+v", h.Row(), redis.Row(h.Self))
+}
