@@ -17,7 +17,7 @@ import (
 // of the allocation table. Without one, it knows nothing, and shows clients only what it may still spend itself.
 //
 // A window of seconds passes several times before another owner has taken over, and its requests do not wait for that.
-// So a node that has a majority in touch may spend the whole of such a limit, until its fence.
+// So a node that has a majority in touch may spend the whole of such a limit, for at most FenceAfter.
 //
 // Tokens of the share are like others: the node's row says that they were granted. So the next authority
 // treats them as tokens that it had forgotten, counts those that were used, and gets the others back. It
@@ -125,6 +125,9 @@ func (h *holder) lendable(now Instant, l *lease) int64 {
 func (h *holder) bridgesTakeover(now Instant, l *lease) bool {
 	if h.o.Alone || h.onOwnShare || l.bucket.Reusable() || l.limit().Window >= FenceAfter {
 		return false
+	}
+	if now.since(l.heardNS) >= FenceAfter {
+		return false // new owners that do not grant yet put off the fence
 	}
 	return isQuorum(len(h.cluster.nodesInTouch(now)), max(len(h.cluster.knownNodes()), h.o.Nodes), false)
 }

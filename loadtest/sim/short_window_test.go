@@ -9,8 +9,8 @@ import (
 // perSecond is the limit of the tests in this file.
 const perSecond = 12
 
-// playShortWindow plays faults in three nodes without Redis, so that each node owns some of the keys. From faultAt on,
-// each key gets so many requests a second at each of the nodes. It returns the run, for its admissions.
+// playShortWindow plays faults in three nodes, with so many keys that each node owns some. Each key gets so many
+// requests a second at each of the nodes. It returns the run, for its admissions.
 func playShortWindow(t *testing.T, o Options, requests int, nodes ...int) *Simulation {
 	t.Helper()
 	o.Seed, o.Nodes, o.Keys, o.Limit, o.Window = 1, 3, 8, perSecond, time.Second
@@ -69,6 +69,16 @@ func TestEachNodeServesAGreedyClientAShortWindowForSeconds(t *testing.T) {
 	if s.Peak > 3*perSecond || s.peakFrom(time.Second) != 2*perSecond || s.peakFrom(10*time.Second) != perSecond {
 		t.Errorf("at most %d in a window, %d after a second and %d after ten; the limit is %d",
 			s.Peak, s.peakFrom(time.Second), s.peakFrom(10*time.Second), perSecond)
+	}
+}
+
+// The majority loses Redis and a node together. Its owners respond, but wait 12 s for that node before they grant.
+func TestAMajorityServesTheWholeOfAShortWindowForOnlyTenSeconds(t *testing.T) {
+	split := Fault{Kind: Split, At: faultAt, Sides: []int{0, 0, 1}, NoRedis: []int{0}}
+	s := playShortWindow(t, Options{Available: true, Redis: true, Faults: []Fault{split}}, 30, 0, 1)
+	// Both nodes have their shares, and the owner begins to grant in one of these windows.
+	if late := s.peakFrom(10 * time.Second); s.Peak < 2*perSecond || late > perSecond+2*perSecond/3 {
+		t.Errorf("at most %d in a window, and %d after ten seconds; the limit is %d", s.Peak, late, perSecond)
 	}
 }
 
