@@ -212,7 +212,7 @@ func (w *ownShareWatch) update(now time.Time, s limiter.ClusterStats, log *slog.
 		return nil
 	}
 	return errors.New("no authority responds about some quotas: each node spends its own share of them, " +
-		"so that up to twice a quota may be admitted")
+		"so that more than a quota may be admitted")
 }
 
 // runLimits runs the limiter after this process has joined the cluster and taken over: before that, the

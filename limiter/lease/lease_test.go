@@ -159,20 +159,22 @@ func TestWhatGoesBackOfTheOwnShareCanBeTakenAgain(t *testing.T) {
 }
 
 func TestANodeThatHasOnlyRedisKeepsToASixthUntilRedisResponds(t *testing.T) {
-	now, k := Instant{MonoNS: int64(time.Hour)}, Key{1, 2}
-	n := NewNode(Options{Self: 1<<32 | 1, Redis: true, Alone: true, Available: true})
-	b := &fakeBucket{limit: Limit{Tokens: 600, Window: 30 * 24 * time.Hour}, lack: 1}
-	served := int64(0)
-	for range 1000 {
-		now = now.After(100 * time.Millisecond)
-		n.Tick(now)
-		n.Ask(now, k, b)
-		served += b.tokens
-		b.used += b.tokens
-		b.tokens = 0
-	}
-	if served != 100 {
-		t.Errorf("the node has served %d of 600, want 100", served)
+	for limit, want := range map[int64]int64{600: 100, 5: 1} {
+		now, k := Instant{MonoNS: int64(time.Hour)}, Key{1, 2}
+		n := NewNode(Options{Self: 1<<32 | 1, Redis: true, Alone: true, Available: true})
+		b := &fakeBucket{limit: Limit{Tokens: limit, Window: 30 * 24 * time.Hour}, lack: 1}
+		served := int64(0)
+		for range 1000 {
+			now = now.After(100 * time.Millisecond)
+			n.Tick(now)
+			n.Ask(now, k, b)
+			served += b.tokens
+			b.used += b.tokens
+			b.tokens = 0
+		}
+		if served != want {
+			t.Errorf("the node has served %d of %d, want %d", served, limit, want)
+		}
 	}
 }
 

@@ -142,7 +142,7 @@ func (h *holder) partOfFree(now Instant, l *lease) int64 {
 	}
 	free := l.pool + int64(float64(limit.Tokens)*float64(since)/float64(limit.Window))
 	if !l.exhausted {
-		free += limit.Tokens / marginPart
+		free += max(1, limit.Tokens/marginPart)
 	}
 	nodes := int64(max(len(h.cluster.knownNodes()), h.o.Nodes))
 	if !h.o.Alone {
