@@ -69,6 +69,18 @@ func (n *node) logStart() {
 	}
 }
 
+// logUpgrade logs that a process has been replaced. That takes up to half a second, and in the default mode, requests
+// of a window under a minute do not wait for so long.
+func (n *node) logUpgrade() {
+	s := n.w
+	n.logEnd()
+	if s.atRest() && s.Available && s.Window > 0 && s.Window < time.Minute {
+		s.logFault(loggedFault{}, 0)
+		return
+	}
+	n.logStart()
+}
+
 // faultsSince returns the faults from which the cluster had not come to rest at a moment. An overload is one.
 func (s *Simulation) faultsSince(atNS int64) []loggedFault {
 	all := append(slices.Clone(s.faults), s.overload)

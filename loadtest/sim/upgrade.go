@@ -58,8 +58,7 @@ func (n *node) upgradeAndDrain(drain time.Duration) {
 		if !exported && !w.Disks {
 			n.logCrash(0) // a process without a vote hands nothing over
 		}
-		n.logEnd()
-		n.logStart()
+		n.logUpgrade()
 		n.name = n.node.Member()
 		n.againNS = 0
 		n.load()
