@@ -31,14 +31,20 @@ const (
 func (s *Simulation) logFault(f loggedFault, lasts time.Duration) {
 	f.beganNS = s.now
 	f.endsNS = s.now + int64(lasts)
-	f.restNS = f.endsNS + int64(recoversWithin)
-	for i, earlier := range s.faults {
-		if earlier.restNS > s.now {
-			f.restNS = max(f.restNS, earlier.restNS)
-			s.faults[i].restNS = f.restNS
+	f.restNS = s.putOffRest(lasts)
+	s.faults = append(s.faults, f)
+}
+
+// putOffRest makes the present faults last for so long at least, and returns when the cluster must be at rest.
+func (s *Simulation) putOffRest(lasts time.Duration) (restNS int64) {
+	restNS = s.now + int64(lasts+recoversWithin)
+	for i, f := range s.faults {
+		if f.restNS > s.now {
+			restNS = max(restNS, f.restNS)
+			s.faults[i].restNS = restNS
 		}
 	}
-	s.faults = append(s.faults, f)
+	return restNS
 }
 
 // logOverload logs that messages are lost or late from now on.
@@ -62,23 +68,14 @@ func (n *node) logEnd() {
 	}
 }
 
-// logStart logs that a process has started, if that counts as a fault.
-func (n *node) logStart() {
-	if !n.w.atRest() && n.w.elapsed() > 0 {
-		n.w.logFault(loggedFault{start: true, hidesCounts: n.mayFoundCluster()}, 0)
-	}
-}
-
-// logUpgrade logs that a process has been replaced. That takes up to half a second, and in the default mode, requests
-// of a window under a minute do not wait for so long.
-func (n *node) logUpgrade() {
+// logStart logs that a process has started, if that counts as a fault. It also does if requests come before it is ready:
+// in the default mode, those of a window under a minute wait only for a moment, and then get the share.
+func (n *node) logStart(getsRequests bool) {
 	s := n.w
-	n.logEnd()
-	if s.atRest() && s.Available && s.Window > 0 && s.Window < time.Minute {
-		s.logFault(loggedFault{}, 0)
-		return
+	impatient := getsRequests && s.Available && s.Window > 0 && s.Window < time.Minute
+	if s.elapsed() > 0 && (impatient || !s.atRest()) {
+		s.logFault(loggedFault{start: true, hidesCounts: n.mayFoundCluster()}, 0)
 	}
-	n.logStart()
 }
 
 // faultsSince returns the faults from which the cluster had not come to rest at a moment. An overload is one.

@@ -90,6 +90,8 @@ func (s *Simulation) logOutage(f Fault) {
 	switch {
 	case f.Kind == Pause, f.Kind == Cut, f.Kind == CutAll, f.Kind == OneWay:
 		s.logFault(loggedFault{nodes: 1, evenSplit: s.isSplitEvenly()}, f.lasts())
+	case f.Kind == Leave && f.Until > f.At: // during a fault, it may take the only copy of a count along
+		s.putOffRest(f.lasts())
 	case f.Kind == Drain: // it gets requests until it is killed
 		s.logFault(loggedFault{}, f.lasts())
 	case s.Redis && (f.Kind == CutRedis || f.Kind == RedisOff):

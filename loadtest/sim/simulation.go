@@ -218,7 +218,7 @@ func (n *node) boot() {
 	n.load()
 	n.gossip()
 	w.mostRunning = max(w.mostRunning, w.running())
-	n.logStart()
+	n.logStart(!w.ReadyOnly)
 }
 
 func (n *node) newNode() *lease.Node {

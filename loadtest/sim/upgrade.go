@@ -58,7 +58,8 @@ func (n *node) upgradeAndDrain(drain time.Duration) {
 		if !exported && !w.Disks {
 			n.logCrash(0) // a process without a vote hands nothing over
 		}
-		n.logUpgrade()
+		n.logEnd()
+		n.logStart(true)
 		n.name = n.node.Member()
 		n.againNS = 0
 		n.load()
