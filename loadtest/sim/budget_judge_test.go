@@ -36,7 +36,8 @@ func (j *budgetJudge) admit(held, cost int64) *expense {
 	})
 	e := &expense{beganNS: s.now, tokens: held}
 	j.expenses = append(j.expenses, e)
-	if counted := j.counted() - j.fenced; counted > s.Limit && counted > j.factor(s.Window)*s.Limit {
+	counted := j.counted() - j.fenced
+	if counted > s.Limit && counted > j.factor(s.Window)*s.Limit {
 		s.fail("%d are spent or held, of a budget of %d", counted, s.Limit)
 	}
 	if j.size == 0 {

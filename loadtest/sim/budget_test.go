@@ -241,10 +241,13 @@ func (r *budgetRun) comeToRest() {
 func (r *budgetRun) checkRest() {
 	j := r.judge
 	left := r.Limit
+	redisWasAway := r.Redis && r.s.Terms >= 2
 	if r.Window == time.Hour {
 		left = max(0, left-j.spent)
-	} else if r.s.restarts() > 0 {
-		r.useUp() // the write-off of a dead node's tokens begins when they are first wanted
+	} else if redisWasAway || r.s.restarts() > 0 {
+		// A dead node's tokens are written off when they are first wanted. So are those that Redis remembers of a node
+		// that has fenced itself while Redis was away.
+		r.useUp()
 		r.s.wait(r.Window + time.Second)
 	}
 	served := r.useUp()

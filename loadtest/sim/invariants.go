@@ -96,7 +96,8 @@ func (s *Simulation) checkTokens(k int) {
 	if spendable == 0 || admitted+spendable <= s.limit(k) {
 		return
 	}
-	if most := s.limit(k) + s.strictExcess(s.faultsSince(beganNS), s.limit(k)); admitted+spendable > most {
+	most := s.limit(k) + s.strictExcess(s.faultsSince(beganNS), s.limit(k))
+	if admitted+spendable > most {
 		s.fail("key %d has %d admissions, and nodes may spend %d more, but the bound is %d", k, admitted, spendable, most)
 	}
 }
