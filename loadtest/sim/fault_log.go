@@ -68,8 +68,8 @@ func (n *node) logEnd() {
 	}
 }
 
-// logStart logs that a process has started, if that counts as a fault. It also does if requests come before it is ready:
-// in the default mode, those of a window under a minute wait only for a moment, and then get the share.
+// logStart logs that a process has started, if that counts as a fault. It also does if requests come before it is
+// ready: in the default mode, those of a window under a minute wait only for a moment, and then get the share.
 func (n *node) logStart(getsRequests bool) {
 	s := n.w
 	impatient := getsRequests && s.Available && s.Window > 0 && s.Window < time.Minute

@@ -73,7 +73,8 @@ func (s *Simulation) awaitAuthority() bool {
 	return !slices.ContainsFunc(s.nodes, unsettled)
 }
 
-// useUp sends twice the limit of a key to the running nodes within two seconds or half a window, and returns how many were admitted.
+// useUp sends twice the limit of a key to the running nodes within two seconds or half a window, and returns how
+// many were admitted.
 func (s *Simulation) useUp(k int) int64 {
 	running := slices.DeleteFunc(slices.Clone(s.nodes), func(n *node) bool { return !n.alive })
 	before := s.Admitted

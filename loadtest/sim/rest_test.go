@@ -59,7 +59,7 @@ func fewFaults(seed uint64) Options {
 	for range rnd.IntN(3) {
 		f := draw(Upgrade, Join, Leave, Leave)
 		f.Other %= 2
-		f.Node = oneOf(rnd, 0, f.Node) // the first node proposes the terms
+		f.Node = oneOf(rnd, 0, f.Node)             // the first node proposes the terms
 		if len(o.Faults) > 0 && rnd.IntN(2) == 0 { // the first fault begins in the middle of it
 			f.At = max(warmUp, o.Faults[0].At-upTo(10*time.Second))
 			f.Until = o.Faults[0].At + 1 + upTo(10*time.Second)
@@ -112,8 +112,8 @@ func (s *Simulation) liftLosses() {
 	s.wait(time.Second)
 }
 
-// checkQuotaLeft sends requests to the running nodes in turn, until each has rejected one. By then, the tenant must have
-// had its quota, but for the error of rule 3.
+// checkQuotaLeft sends requests to the running nodes in turn, until each has rejected one. By then, the tenant must
+// have had its quota, but for the error of rule 3.
 func (s *Simulation) checkQuotaLeft(k int) {
 	const every = time.Millisecond
 	running := slices.DeleteFunc(slices.Clone(s.nodes), func(n *node) bool { return !n.alive })
