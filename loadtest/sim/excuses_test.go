@@ -4,7 +4,6 @@ import (
 	"os"
 	"testing"
 
-	"sluice/loadtest/limits/life"
 	"sluice/loadtest/limits/life/excuse"
 )
 
@@ -36,7 +35,7 @@ var (
 )
 
 var tallies = []*excuse.Tally{
-	life.Excuses, excuses, deadLeases, costsInFlight, briefFault, strictOutage, remainingIsOff, distantReplies,
+	excuses, deadLeases, costsInFlight, briefFault, strictOutage, remainingIsOff, distantReplies,
 	tenantExcuses, majorityGone, budgetExcuses, missedStop,
 }
 

@@ -77,9 +77,7 @@ func (c *lifeCluster) Wait(d time.Duration) { c.wait(d) }
 
 func (c *lifeCluster) Settled() (bool, error) { return len(c.steps) == 0, c.Err }
 
-func (c *lifeCluster) Billed(tenant int) (life.Invoice, error) {
-	return life.Invoice{Overage: c.tenants[tenant].billed}, nil
-}
+func (c *lifeCluster) Billed(tenant int) (int64, error) { return c.tenants[tenant].billed, nil }
 
 // advance does the steps of a change, each as soon as the one before is done.
 func (c *lifeCluster) advance() {
@@ -202,7 +200,7 @@ func (c *lifeCluster) Begin(change life.Change) {
 	case life.EditLimit:
 		c.edit(change.Tier, change.Requests)
 	}
-	if c.weather.isStormy() {
+	if change.Stormy {
 		c.setStorm(c.weather.storm)
 		c.then(c.pause(stormOutlasts), once(func() { c.setStorm(storm{}) }))
 	}

@@ -55,6 +55,7 @@ func (c *lifeCluster) Ask(q life.Request) (r life.Response, sent bool, err error
 	}
 	limit.Tokens, limit.Spent = tier.Overage+t.Credit, t.savedCredit
 	_, r = c.charge(n, q.Tenant*countsEach+reserveCount, limit, q.Cost)
+	r.FromReserve = r.Status == life.Admitted
 	switch {
 	case r.Status != life.Admitted:
 	case tier.Overage == 0:
@@ -70,8 +71,7 @@ func (c *lifeCluster) Ask(q life.Request) (r life.Response, sent bool, err error
 // charge has a node decide about one count, and waits for the decision.
 func (c *lifeCluster) charge(n *node, k int, limit lease.Limit, cost int64) (*bucket, life.Response) {
 	b := n.bucket(k, limit)
-	isNew := time.Duration(c.now-n.bornNS) < 10*time.Second // its copies may not have arrived
-	r := life.Response{Limit: limit.Tokens, NoCopy: isNew || !n.node.KeepsCopy(key(k))}
+	r := life.Response{Limit: limit.Tokens}
 	q := &request{cost: cost}
 	q.done = func(admitted bool) {
 		r.At = time.Duration(c.now)
@@ -89,9 +89,6 @@ func (c *lifeCluster) charge(n *node, k int, limit lease.Limit, cost int64) (*bu
 	n.flush()
 	for r.Status == "" {
 		c.step(math.MaxInt64)
-	}
-	if r.Status == life.Unknown && c.Available {
-		r.Lent = n.node.Count(n.clock(), key(k)).Lent
 	}
 	return b, r
 }

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -230,7 +231,10 @@ func playInItsWeather(t *testing.T, l life.Life) {
 func playIn(t *testing.T, l life.Life, w weather) {
 	t.Helper()
 	defer failOnPanic(t)
-	l.Stormy = w.isStormy()
+	l.Changes = slices.Clone(l.Changes)
+	for i := range l.Changes {
+		l.Changes[i].Stormy = w.isStormy()
+	}
 	c := startLifeIn(l, w)
 	c.keepSavingCredits()
 	play(t, l, c)

@@ -50,15 +50,8 @@ type processes struct {
 
 	changed chan error // nil: no change is in progress
 
-	mu       sync.Mutex // guards the fields below; held during a request, as a load balancer drains a node
-	running  []*gateway
-	admitted map[*gateway][]servedRequest // by each node since its last start
-	atRisk   map[int]int64                // by tenant: the requests whose usage kills may have lost
-}
-
-type servedRequest struct {
-	tenant int
-	at     time.Time
+	mu      sync.Mutex // guards running; held during a request, as a load balancer drains a node
+	running []*gateway
 }
 
 func startProcesses(t *testing.T, l Life, firstBinary string) *processes {
@@ -68,7 +61,6 @@ func startProcesses(t *testing.T, l Life, firstBinary string) *processes {
 		binary: testkit.Sluice(t), firstBinary: firstBinary, secret: launch.NewSecret(),
 		issuer: must.Get(issuer.New(issuer.Options{Keys: []issuer.Key{key}})),
 		tokens: make([][]string, len(l.Tenants)), served: make([]int64, len(l.Tenants)),
-		admitted: map[*gateway][]servedRequest{}, atRisk: map[int]int64{},
 	}
 	jwks := filepath.Join(t.TempDir(), "jwks.json")
 	if err := os.WriteFile(jwks, c.issuer.JWKS(), 0o600); err != nil {
@@ -203,26 +195,6 @@ func (c *processes) end(how func(*testkit.Process), nodes ...*gateway) {
 		all.Go(func() { how(g.process) })
 	}
 	all.Wait()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, g := range nodes {
-		delete(c.admitted, g)
-	}
-}
-
-// kill kills the process of a node, and notes the requests of its last 10 seconds.
-func (c *processes) kill(p *testkit.Process) {
-	since := time.Now().Add(-10 * time.Second)
-	p.Kill()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for g, requests := range c.admitted {
-		for _, r := range requests {
-			if g.process == p && r.at.After(since) {
-				c.atRisk[r.tenant]++
-			}
-		}
-	}
 }
 
 func (c *processes) restart(how func(*testkit.Process), emptyFolders bool, nodes ...*gateway) error {
@@ -312,7 +284,7 @@ func (c *processes) Begin(change Change) {
 }
 
 func (c *processes) apply(change Change) error {
-	stop, kill := (*testkit.Process).Stop, c.kill
+	stop, kill := (*testkit.Process).Stop, (*testkit.Process).Kill
 	var chosen []*gateway
 	for _, i := range change.Nodes {
 		chosen = append(chosen, c.running[i%len(c.running)])
@@ -425,7 +397,6 @@ func (c *processes) Ask(q Request) (r Response, sent bool, err error) {
 	r, err = c.request(g, path, c.tokens[q.Tenant][q.Token])
 	if r.Status == Admitted {
 		c.served[q.Tenant]++
-		c.admitted[g] = append(c.admitted[g], servedRequest{q.Tenant, time.Now()})
 	}
 	if r.Status == Admitted && q.Cost > 1 {
 		c.t.Logf("%s: %+v: %+v", time.Now().Format(time.StampMilli), q, r)
@@ -451,6 +422,8 @@ func (c *processes) request(g *gateway, path, token string) (r Response, err err
 	switch {
 	case response.StatusCode == http.StatusOK:
 		r.Status = Admitted
+		policy := response.Header.Get("RateLimit-Policy")
+		r.FromReserve = strings.Contains(policy, "-credits") || strings.Contains(policy, "-overage")
 	case bytes.Contains(body, []byte("quota-exceeded")):
 		r.Status = Exceeded
 	case bytes.Contains(body, []byte("quota-unknown")):
@@ -462,7 +435,7 @@ func (c *processes) request(g *gateway, path, token string) (r Response, err err
 }
 
 // Billed waits until the report has all requests. Those of a killed node may be missing for good.
-func (c *processes) Billed(tenant int) (Invoice, error) {
+func (c *processes) Billed(tenant int) (int64, error) {
 	var report struct {
 		Total struct {
 			Requests, Refused int64
@@ -472,9 +445,9 @@ func (c *processes) Billed(tenant int) (Invoice, error) {
 	path := "/api/v1/usage/report?tenant=" + c.life.Tenants[tenant].Name
 	for end := time.Now().Add(12 * time.Second); ; time.Sleep(500 * time.Millisecond) {
 		err := c.call(c.running[0], http.MethodGet, path, &report)
-		missing := max(0, c.served[tenant]-(report.Total.Requests-report.Total.Refused))
-		if missing == 0 || time.Now().After(end) {
-			return Invoice{Overage: report.Total.Overage["tenant"], LostByKills: min(missing, c.atRisk[tenant])}, err
+		complete := report.Total.Requests-report.Total.Refused >= c.served[tenant]
+		if complete || time.Now().After(end) {
+			return report.Total.Overage["tenant"], err
 		}
 	}
 }

@@ -3,19 +3,29 @@
 //
 //	Generate ──▶ Life ──▶ Play ──▶ Cluster: simulated (loadtest/sim), or processes (the tests of this package)
 //	                       │
-//	                       └──▶ ledger
+//	                       └──▶ ledger ──▶ rules
 //
 // Nodes and Redis come and go, tenants change tiers, and limits are edited, with requests before, during and after each
-// change. The ledger counts what was served, and shares no code with the limiter. Through planned changes it demands
-// exact counts, and that nobody below a quota is rejected. After a fault it allows what the manual allows in that
-// mode. Headers must agree with the decision, and no more overage may be billed than was served above the allowance.
-// Less may be billed only by the amounts in the table unbilled.
-// In the simulation, Remaining must be near the truth outside faults. At the end, each tenant uses what it has left.
+// change. At the end, each tenant uses what it has left. Generate, Short and Rough make random lives, Triples every
+// sequence of three operations, and Month very long ones. A life is shorter than its shortest window, so no use leaves
+// a window.
 //
-// Each exception to exact counts is a row with its sentence of the manual: in losses.go if it lasts, and in leeways.go
-// if it applies to one response. go test -v ends with the number of lives that have needed each row.
+// # The rules
 //
-// Generate and Rough make random lives, Triples every sequence of three operations, and Month very long ones.
+// The ledger counts what was served (ledger.go) and the faults (history.go). It shares no code with the limiter. Each
+// quota, credit and overage is a count of its own, to which these rules apply (rules.go):
 //
-// A life is shorter than its shortest window, so no use leaves a window.
+//  1. Before the first fault, counts are exact. While a limit changes, either size may apply.
+//  2. Until the cluster is at rest again, each fault adds at most one quota. A change in a storm is a fault, and so is
+//     one that begins during a fault.
+//  3. The error of a count at rest is at most faults × nodes × one lease. Only destroyed data can exceed that.
+//  4. Nobody is billed for more than was served.
+//
+// Each mode errs to one side only. The strict mode serves no more than a quota, unless data was destroyed. In the default
+// mode, a tenant with quota left is served at rest, and spends no credit. Even during a fault, no count is called used
+// up while it has more left than the error of rule 3.
+//
+// Headers must agree with the decision. In the simulation, Remaining must be near the truth outside faults (headers.go).
+//
+// A life that breaks a rule shows a fault of the limiter or of the test. The rules get no exception for it.
 package life

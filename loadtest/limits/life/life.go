@@ -19,8 +19,6 @@ type Life struct {
 	OnlyCheap bool
 	// Thrifty says that each tenant sends only a few requests for each change, so that its allowance lasts for many.
 	Thrifty bool
-	// Stormy says that messages are slow or lost during each change, and that clients then retry at once.
-	Stormy bool
 	// Rest is the time without requests after each change that is not hurried.
 	Rest time.Duration
 }
@@ -132,6 +130,8 @@ type Change struct {
 	ByRestart bool
 	// ToThisVersion says that real processes of a release come back from RestartAll as this version.
 	ToThisVersion bool
+	// Stormy says that messages are slow or lost during the change.
+	Stormy bool
 	// Hurried says that the next change follows at once, before the cluster has come to rest.
 	Hurried  bool
 	Tenant   int
@@ -143,6 +143,10 @@ func (c Change) String() string {
 	if c.Hurried {
 		c.Hurried = false
 		return c.String() + " and at once"
+	}
+	if c.Stormy {
+		c.Stormy = false
+		return c.String() + " in a storm"
 	}
 	switch c.Kind {
 	case TierByToken, TierByOperator:

@@ -3,6 +3,7 @@ package life
 import (
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -18,15 +19,8 @@ type Cluster interface {
 	Ask(q Request) (r Response, sent bool, err error)
 	// Wait lets time pass.
 	Wait(d time.Duration)
-	// Billed returns a tenant's invoice.
-	Billed(tenant int) (Invoice, error)
-}
-
-// Invoice is a tenant's usage as the cluster reports it.
-type Invoice struct {
-	Overage int64
-	// LostByKills is how many requests the report lacks, but at most those of the last 10 seconds of killed nodes.
-	LostByKills int64
+	// Billed returns how much overage the cluster reports for a tenant.
+	Billed(tenant int) (int64, error)
 }
 
 // Request is one request of a tenant.
@@ -53,14 +47,11 @@ const (
 // Response is a decision with its headers.
 type Response struct {
 	Status           Status
+	FromReserve      bool // the credit or the overage has paid for an admitted request
 	Limit, Remaining int64
 	RetryAfter       time.Duration
 	// At is the simulated time. It is 0 for real processes, where the lag of Remaining depends on the machine.
 	At time.Duration
-	// NoCopy says that the node keeps no copy of the count, or has just started and may lack it.
-	NoCopy bool
-	// Lent is how much the node is known to have taken of its own share, if the status is Unknown.
-	Lent int64
 }
 
 const (
@@ -72,6 +63,8 @@ const (
 	// redisProbation comes on top in a stormy life: Redis takes the quotas back "up to 5 minutes later if it has failed
 	// repeatedly".
 	redisProbation = 5 * time.Minute
+	// everything is a target that a tenant never reaches, so it goes on until it is rejected.
+	everything = math.MaxInt64
 )
 
 type player struct {
@@ -115,10 +108,9 @@ func (p *player) spendSome() error {
 			}
 			continue
 		}
-		all := a.allowance(p.ledger.tier(a))
-		target := a.served + p.rnd.Int64N(all/3+1)
+		target := a.served() + p.rnd.Int64N(a.allowance()/3+1)
 		if p.rnd.IntN(6) == 0 {
-			target = all + a.forgotten()
+			target = everything
 		}
 		if err := p.spendUpTo(tenant, target); err != nil {
 			return err
@@ -129,7 +121,7 @@ func (p *player) spendSome() error {
 
 // askEachNode sends a request of a tenant to each node.
 func (p *player) askEachNode(tenant int) error {
-	for node := range p.ledger.nodes {
+	for node := range int(p.ledger.history.nodes) {
 		q := p.request(tenant)
 		q.Node = node
 		if _, _, err := p.send(q); err != nil {
@@ -142,7 +134,7 @@ func (p *player) askEachNode(tenant int) error {
 // spendUpTo sends requests until the tenant has been served more than target, or a cheap request is rejected a few times.
 func (p *player) spendUpTo(tenant int, target int64) error {
 	node, sticky := p.rnd.Int(), p.rnd.IntN(3) == 0 // a client may keep its connection
-	for rejected := 0; p.ledger.accounts[tenant].served <= target && rejected < 2*maxNodes; {
+	for rejected := 0; p.ledger.accounts[tenant].served() <= target && rejected < 2*maxNodes; {
 		q := p.request(tenant)
 		if sticky && rejected == 0 {
 			q.Node = node
@@ -168,7 +160,7 @@ func (p *player) request(tenant int) Request {
 	if newest := len(a.tokens) - 1; p.shown[tenant] < newest {
 		q.Token = newest
 	}
-	plain := p.ledger.tier(a).Overage == 0 && a.Credit == 0 // a cost is not split between a limit and its reserves
+	plain := a.reserve.size == 0 // a cost is not split between a limit and its reserves
 	if plain && !p.life.OnlyCheap && p.rnd.IntN(50) == 0 {
 		q.Cost = ExportCost
 	}
@@ -184,12 +176,12 @@ func (p *player) send(q Request) (r Response, sent bool, err error) {
 	return r, true, p.ledger.judge(q, r)
 }
 
-// sendWithRetries is send. In a stormy life, the client repeats a request at once if the quota was unknown.
+// sendWithRetries is send. The client repeats a request at once if the quota was unknown.
 func (p *player) sendWithRetries(q Request) error {
 	const retries = 5
 	r, _, err := p.send(q)
 	for range retries {
-		if !p.life.Stormy || err != nil || r.Status != Unknown {
+		if err != nil || r.Status != Unknown {
 			break
 		}
 		p.Wait(time.Duration(p.rnd.IntN(20)) * time.Millisecond)
@@ -228,7 +220,7 @@ func (p *player) change(c Change) error {
 
 func (p *player) awaitSettled(meanwhile func() error) error {
 	within := settleWithin
-	if p.life.Stormy && p.ledger.redis {
+	if p.ledger.history.redis && slices.ContainsFunc(p.life.Changes, func(c Change) bool { return c.Stormy }) {
 		within += redisProbation
 	}
 	for range within / betweenRequests {
@@ -249,9 +241,9 @@ func (p *player) awaitSettled(meanwhile func() error) error {
 func (p *player) finish() error {
 	for tenant, a := range p.ledger.accounts {
 		t := p.ledger.tier(a)
-		targets := []int64{a.allowance(t) + a.forgotten()}
+		targets := []int64{everything}
 		if t.Overage > 0 {
-			targets = []int64{t.Requests - 1, targets[0]}
+			targets = []int64{t.Requests - 1, everything}
 		}
 		for _, target := range targets {
 			if err := p.spendUpTo(tenant, target); err != nil {
@@ -267,12 +259,13 @@ func (p *player) finish() error {
 
 // checkBill compares an invoice with the ledger.
 func (p *player) checkBill(tenant int) error {
-	if p.ledger.tier(p.ledger.accounts[tenant]).Overage == 0 {
+	a := p.ledger.accounts[tenant]
+	if p.ledger.tier(a).Overage == 0 {
 		return nil
 	}
-	invoice, err := p.Billed(tenant)
+	billed, err := p.Billed(tenant)
 	if err != nil {
 		return err
 	}
-	return p.ledger.judgeBill(tenant, invoice)
+	return p.ledger.history.judgeBill(a, billed)
 }

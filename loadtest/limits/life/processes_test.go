@@ -3,7 +3,6 @@ package life
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,23 +12,11 @@ import (
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/long"
 	"sluice/internal/testkit/redisd"
-	"sluice/loadtest/limits/life/excuse"
 )
 
 func TestMain(m *testing.M) {
 	redisd.SilenceClientLog()
-	testkit.AtEnd(func() {
-		if testing.Verbose() {
-			fmt.Print(excuse.Report(Excuses))
-		}
-	})
 	testkit.Main(m)
-}
-
-func TestTheManualHasEachExcuse(t *testing.T) {
-	if err := excuse.CheckQuotes(os.DirFS("../../../docs"), Excuses); err != nil {
-		t.Error(err)
-	}
 }
 
 // The shares of a long run in which each test begins lives. The rest is for the lives that are then in progress.
