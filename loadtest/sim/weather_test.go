@@ -2,13 +2,16 @@ package sim
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
+
+	"sluice/loadtest/limits/life"
 )
 
 // weather is what the network and the clocks do in one life. The zero value is calm, with exact clocks.
 type weather struct {
 	drift float64 // see Options.Drift; it lasts for the whole life
-	storm storm   // during each change
+	storm storm   // during each stormy change
 }
 
 // storm is a bad network.
@@ -38,7 +41,21 @@ func weatherOf(seed uint64) weather {
 
 func oneOf[T any](rnd *rand.Rand, all ...T) T { return all[rnd.IntN(len(all))] }
 
-func (w weather) isStormy() bool { return w.storm != storm{} }
+// over returns a life with the changes marked that meet the storm. In half of the lives that is only one, because the
+// rules are sharp after few faults.
+func (w weather) over(l life.Life) life.Life {
+	if w.storm == (storm{}) {
+		return l
+	}
+	rnd := rand.New(rand.NewPCG(l.Seed, 100))
+	all := rnd.IntN(2) == 0
+	one := rnd.IntN(len(l.Changes))
+	l.Changes = slices.Clone(l.Changes)
+	for i := range l.Changes {
+		l.Changes[i].Stormy = all || i == one
+	}
+	return l
+}
 
 // setStorm begins a storm. The zero value ends it.
 func (s *Simulation) setStorm(to storm) {

@@ -51,7 +51,8 @@ func newLedger(l Life) *ledger {
 	for _, t := range l.Tenants {
 		tier := g.tiers[t.Tier]
 		g.accounts = append(g.accounts, &account{
-			Tenant: t, tokens: []string{t.Tier}, quota: newCount(tier.Requests), reserve: newCount(tier.Overage + t.Credit),
+			Tenant: t, tokens: []string{t.Tier},
+			quota: newCount(tier.Requests), reserve: newCount(tier.Overage + t.Credit),
 		})
 	}
 	return g
@@ -81,6 +82,9 @@ func (g *ledger) begin(c Change) {
 		if c.Kind == KillAll && !g.history.redis { // the disks lack the last uses
 			a.quota.destroyed += percentOf(a.quota.largest)
 			a.reserve.destroyed += percentOf(a.reserve.largest)
+		}
+		if c.Kind == ReplaceAll && !g.history.redis { // the database has a credit's count, with the error of any count
+			a.reserve.destroyed += g.history.countError(&a.reserve)
 		}
 		g.noteDestroyed(a)
 	}

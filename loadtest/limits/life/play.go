@@ -220,7 +220,8 @@ func (p *player) change(c Change) error {
 
 func (p *player) awaitSettled(meanwhile func() error) error {
 	within := settleWithin
-	if p.ledger.history.redis && slices.ContainsFunc(p.life.Changes, func(c Change) bool { return c.Stormy }) {
+	stormy := slices.ContainsFunc(p.life.Changes, func(c Change) bool { return c.Stormy })
+	if stormy && p.ledger.history.redis {
 		within += redisProbation
 	}
 	for range within / betweenRequests {

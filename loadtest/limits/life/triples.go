@@ -100,3 +100,25 @@ func Short(seed uint64) Life {
 	}
 	return l
 }
+
+// Single returns a life with one change of the nodes or the authority. The rules are sharpest after one fault, and such
+// lives are so cheap that a run meets rare races in each kind of change.
+func Single(seed uint64) Life {
+	rnd := rand.New(rand.NewPCG(seed, 70))
+	l := Life{Seed: seed, Strict: rnd.IntN(3) > 0, Rest: shortRest}
+	third := []Tenant{
+		{Name: "small", Tier: "small"}, {Name: "small", Tier: "small"},
+		{Name: "metered", Tier: "metered"}, {Name: "prepaid", Tier: "prepaid", Credit: 1000},
+	}
+	l.Tenants = []Tenant{{Name: "hourly", Tier: "standard"}, {Name: "trial", Tier: "trial"}, pick(rnd, third)}
+	kind := pick(rnd, slices.Concat(operations, []Kind{Upgrade, AddRedis, RemoveRedis, FlushRedis}))
+	for {
+		l.Nodes = pick(rnd, []int{3, 3, 3, 4, 5})
+		l.Redis = rnd.IntN(2) == 0
+		g := generator{rnd: rnd, nodes: l.Nodes, redis: l.Redis}
+		if c, possible := g.change(kind); possible {
+			l.Changes = []Change{c}
+			return l
+		}
+	}
+}
