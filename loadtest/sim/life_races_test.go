@@ -216,3 +216,37 @@ func TestThreeVotersServeWhileFourNodesJoin(t *testing.T) {
 		}
 	}
 }
+
+// Two nodes are a majority, but one of them has lost its disk, and the calls of the third time out.
+func TestAnEmptyRedisWaitsForTheSavedCountsOfAllNodes(t *testing.T) {
+	const keys = 12
+	for _, strict := range []bool{false, true} {
+		c := newCluster(t, life.Life{Nodes: 3, Strict: strict})
+		c.limit.Tokens = 1
+		first, lost, late := c.running[0], c.running[1], c.running[2]
+		for k := range keys {
+			c.charge(lost, k, c.limit, 1)
+		}
+		c.stop(c.running...)
+		c.advance()
+		c.settle()
+		c.redis.up = true
+		for _, n := range c.running {
+			n.configured = &c.redis
+		}
+		lost.disk = nil
+		late.noRedis = true
+		lost.boot() // alone, it begins a term that expects no other process
+		c.Wait(200 * time.Millisecond)
+		first.boot()
+		late.boot()
+		c.until(func() bool { return first.node.TermID() != 0 })
+		c.after(time.Second, func() { late.noRedis = false })
+		c.until(func() bool { return first.node.Ready(first.clock()) })
+		for k := range keys {
+			if _, r := c.charge(first, k, c.limit, 1); r.Status == life.Admitted {
+				t.Errorf("strict %v: key %d was used up, and is served again", strict, k)
+			}
+		}
+	}
+}
