@@ -96,7 +96,9 @@ func (d *departure) awaitsOwners(now Instant) bool {
 	if !d.view.hasHeirs(now) {
 		return false
 	}
-	incomplete := func(p *peer) bool { return p.stays(now) && p.completed != d.view.termID }
+	// A member that leaves, too, may propose the next term. Unless it has seen this one complete, that term names
+	// earlier owners, and takes their stops for a loss.
+	incomplete := func(p *peer) bool { return now.since(p.heardNS) < QuorumFor && p.completed != d.view.termID }
 	owns := slices.Contains(d.view.term.Owners, d.o.Self)
 	return owns || !d.transfer.done() || slices.ContainsFunc(d.view.peers, incomplete)
 }

@@ -145,3 +145,15 @@ func TestWrittenLives(t *testing.T) {
 		}
 	}
 }
+
+// With this seed, lost pings keep the leader from seeing a term complete. It then proposes another one before it stops.
+func TestNodesThatStopWithTheirLeaderLoseNoQuota(t *testing.T) {
+	long.Test(t)
+	l := life.Life{Seed: 1799552432712533, Strict: true, Nodes: 8}
+	l.Tenants = []life.Tenant{
+		{Name: "hourly", Tier: "enterprise"}, {Name: "monthly", Tier: "trial"}, {Name: "free", Tier: "free"},
+		{Name: "trial", Tier: "trial"}, meteredTenant[0], prepaidTenant[0], {Name: "small", Tier: "small"},
+	}
+	l.Changes = []life.Change{changeOf(life.ReplaceAll), stormy(changeOf(life.RemoveNodes, 3, 6, 0, 7))}
+	playIn(t, l, weather{drift: 100e-6, storm: storm{delay: 3 * time.Millisecond, loss: 0.1, redisLate: 0.1}})
+}
