@@ -73,6 +73,37 @@ func fewFaults(seed uint64) Options {
 	return o
 }
 
+func TestOldUsesStayOutOfTheWindow(t *testing.T) {
+	long.Test(t)
+	eachSeed(t, 2, oldUsesShare, func(t *testing.T, seed uint64) { playToRest(t, afterSomeWindows(seed)) })
+}
+
+// afterSomeWindows makes a run whose tenants stay below their quotas. A planned change and then a fault come when many
+// of their uses have left the window, so a count that moves must keep the ages of the others.
+func afterSomeWindows(seed uint64) Options {
+	rnd := rand.New(rand.NewPCG(seed, 83))
+	upTo := func(most time.Duration) time.Duration { return time.Duration(rnd.Int64N(int64(most))) }
+	o := Options{
+		Seed: seed, Nodes: oneOf(rnd, 3, 3, 4, 5), Redis: rnd.IntN(3) > 0, Available: rnd.IntN(2) == 0,
+		Disks: rnd.IntN(2) == 0, Calm: true, ReadyOnly: true,
+		Keys: 6, Limit: oneOf[int64](rnd, 60, 450), Window: 3 * time.Minute,
+	}
+	o.Rate = (0.4 + 0.3*rnd.Float64()) * float64(o.Limit) * float64(o.Keys) / o.Window.Seconds()
+
+	change := Fault{Kind: oneOf(rnd, Upgrade, Join, Leave), Node: rnd.IntN(o.Nodes), Other: rnd.IntN(2)}
+	change.At = 3*o.Window/2 + upTo(o.Window/2)
+	change.Until = change.At + 1 + upTo(10*time.Second)
+	fault := Fault{Kind: oneOf(rnd, Die, Pause, CutAll), Node: rnd.IntN(o.Nodes)}
+	if o.Redis && rnd.IntN(3) > 0 {
+		fault.Kind = oneOf(rnd, RedisOff, Forget)
+	}
+	fault.At = change.Until + readyMost + upTo(20*time.Second)
+	fault.Until = fault.At + 1 + upTo(20*time.Second)
+	o.Faults = []Fault{change, fault}
+	o.For = fault.Until + time.Second
+	return o
+}
+
 // playToRest plays a schedule whose faults all end, and waits for the cluster to come to rest. Then the tenants use up
 // their quotas.
 func playToRest(t *testing.T, o Options) {
@@ -117,7 +148,7 @@ func (s *Simulation) liftLosses() {
 func (s *Simulation) checkQuotaLeft(k int) {
 	const every = time.Millisecond
 	running := slices.DeleteFunc(slices.Clone(s.nodes), func(n *node) bool { return !n.alive })
-	if s.Window < time.Hour {
+	if s.Window <= time.Minute {
 		s.sendTo(running[0], k) // the write-off of a dead node's tokens begins when they are wanted
 		s.wait(s.Window + s.Window/8)
 	}
@@ -132,7 +163,9 @@ func (s *Simulation) checkQuotaLeft(k int) {
 			continue
 		}
 		rejected++
-		if count := int64(len(s.admits[k]) - s.first[k]); q.quota.Unanswered || count < least {
+		// A use comes back with the last one of its group, so a little after its window.
+		expired, _ := slices.BinarySearch(s.admits[k], s.now-int64(s.Window+s.Window/32))
+		if count := int64(len(s.admits[k]) - expired); q.quota.Unanswered || count < least {
 			s.fail("at rest, node %d rejects key %d (unknown: %v) after %d admissions, but rule 3 promises %d",
 				n.id, k, q.quota.Unanswered, count, least)
 		}
