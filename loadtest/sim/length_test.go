@@ -12,15 +12,15 @@ import (
 
 // The generators' shares of a long run, which add up to 1.
 const (
-	triplesShare       = 0.10
+	triplesShare       = 0.09
 	shortLivesShare    = 0.14
 	livesShare         = 0.09
 	roughLivesShare    = 0.11
-	monthsShare        = 0.03
+	monthsShare        = 0.02
 	strictShare        = 0.05
 	availableShare     = 0.03
 	fewFaultsShare     = 0.08
-	oldUsesShare       = 0.03
+	oldUsesShare       = 0.05
 	onlyRedisShare     = 0.02
 	splitsShare        = 0.06
 	budgetsShare       = 0.04

@@ -75,7 +75,15 @@ func fewFaults(seed uint64) Options {
 
 func TestOldUsesStayOutOfTheWindow(t *testing.T) {
 	long.Test(t)
-	eachSeed(t, 2, oldUsesShare, func(t *testing.T, seed uint64) { playToRest(t, afterSomeWindows(seed)) })
+	eachSeed(t, 2, oldUsesShare, func(t *testing.T, seed uint64) {
+		o := afterSomeWindows(seed)
+		r := playToRest(t, o)
+		// The default mode also serves these tenants while the nodes have the counts in the place of Redis.
+		onlyRedisFails := o.Faults[1].Kind == RedisOff || o.Faults[1].Kind == Forget
+		if o.Available && onlyRedisFails && r.Peak < o.Limit*3/4 && r.Refused > 0 {
+			t.Errorf("%d requests are rejected, but no tenant has had more than %d\n%+v", r.Refused, r.Peak, o)
+		}
+	})
 }
 
 // afterSomeWindows makes a run whose tenants stay below their quotas. A planned change and then a fault come when many
@@ -105,12 +113,13 @@ func afterSomeWindows(seed uint64) Options {
 }
 
 // playToRest plays a schedule whose faults all end, and waits for the cluster to come to rest. Then the tenants use up
-// their quotas.
-func playToRest(t *testing.T, o Options) {
+// their quotas. It returns the result of the schedule alone.
+func playToRest(t *testing.T, o Options) Result {
 	t.Helper()
 	s := start(o)
 	defer s.close()
-	if r := s.run(); r.Err != nil {
+	r := s.run()
+	if r.Err != nil {
 		t.Fatalf("%v\n%+v", r.Err, o)
 	}
 	s.over = true
@@ -125,6 +134,7 @@ func playToRest(t *testing.T, o Options) {
 	if s.Err != nil {
 		t.Errorf("%v\n%+v", s.withHistory(s.Err), o)
 	}
+	return r
 }
 
 // liftLosses does what the manual tells an operator to do when the strict mode reports lost counts. The failure of a
