@@ -78,6 +78,14 @@ func (n *node) logStart(getsRequests bool) {
 	}
 }
 
+// logJoinOutOfReach completes the start that was logged last: a node that joins a smaller side of a split is out of
+// reach, like those that the split has put there.
+func (n *node) logJoinOutOfReach() {
+	if s := n.w; s.split != nil && n.sideSize() < s.largestSide() {
+		s.faults[len(s.faults)-1].nodes = 1
+	}
+}
+
 // faultsSince returns the faults from which the cluster had not come to rest at a moment. An overload is one.
 func (s *Simulation) faultsSince(atNS int64) []loggedFault {
 	all := append(slices.Clone(s.faults), s.overload)

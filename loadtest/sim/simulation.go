@@ -187,6 +187,7 @@ func (s *Simulation) joinSide(side int) *node {
 	n.moveTo(side)
 	s.nodes = append(s.nodes, n)
 	n.boot()
+	n.logJoinOutOfReach()
 	s.after(time.Duration(s.rnd.Int64N(int64(lease.TickEvery))), n.tick)
 	return n
 }

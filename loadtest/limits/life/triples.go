@@ -112,6 +112,9 @@ func Single(seed uint64) Life {
 	}
 	l.Tenants = []Tenant{{Name: "hourly", Tier: "standard"}, {Name: "trial", Tier: "trial"}, pick(rnd, third)}
 	kind := pick(rnd, slices.Concat(operations, []Kind{Upgrade, AddRedis, RemoveRedis, FlushRedis}))
+	if rnd.IntN(4) == 0 {
+		kind = MoveRedis // with two servers that may both grant, it has the most races
+	}
 	for {
 		l.Nodes = pick(rnd, []int{3, 3, 3, 4, 5})
 		l.Redis = rnd.IntN(2) == 0
