@@ -244,8 +244,8 @@ func (s *remoteSource) Deliver(then lease.Instant, a lease.Response) {
 	}
 	answersAgain := s.unanswered && a.Outcome <= lease.Recalling
 	s.unanswered = a.Outcome > lease.Recalling && !rejectionStands
-	if a.Outcome == lease.Served && now.MonoNS < s.retryNS {
-		a.WrittenOff = max(a.WrittenOff, int64(s.writtenOff)) // a rejection stands, and this reply names no dead holders
+	if a.Outcome == lease.Served && (now.MonoNS < s.retryNS || a.Pool == 0) {
+		a.WrittenOff = max(a.WrittenOff, int64(s.writtenOff)) // it is still used up, and this reply names no dead holders
 	}
 	if a.Outcome <= lease.Recalling {
 		s.setFree(now, a.Free, a.Reset)

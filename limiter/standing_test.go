@@ -133,6 +133,32 @@ func TestAReplyEndsARejectionForLackOfAnAuthority(t *testing.T) {
 	}
 }
 
+// A request that is served from its overage asks what is written off only afterwards, when a report may have come.
+func TestAReportDoesNotHideWhatIsWrittenOff(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, _ *memoryCluster, nodes []*node) {
+		r, n := compile(t, "tenant", perHour(10)), nodes[0]
+		k := n.KeyString(r, "acme")
+		n.request(r)
+		source := n.keys.find(k).remote()
+		for _, c := range []struct {
+			reply lease.Response
+			want  int64
+		}{
+			{lease.Response{Outcome: lease.Exhausted, WrittenOff: 4}, 4},
+			{lease.Response{Outcome: lease.Served}, 4},
+			{lease.Response{Outcome: lease.Served, Pool: 4}, 0},
+		} {
+			c.reply.Limit = source.Limit()
+			time.Sleep(time.Second) // the rejection ends
+			n.leases.inspect <- func(*lease.Node) { source.Deliver(n.leases.now(), c.reply) }
+			synctest.Wait()
+			if got := n.writtenOff(n.clock(), r, k); got != c.want {
+				t.Errorf("after %+v, %d are written off, want %d", c.reply, got, c.want)
+			}
+		}
+	})
+}
+
 // Quota that comes back shows in the first response after a pause.
 func TestRemainingRisesWithoutRequests(t *testing.T) {
 	inCluster(t, 3, func(t *testing.T, _ *memoryCluster, nodes []*node) {

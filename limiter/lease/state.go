@@ -57,7 +57,7 @@ func (n *Node) ExportState(now Instant, leave func(part []byte)) {
 	unnumbered := n.term
 	unnumbered.Revision = 0 // the head has it among the members
 	term := Message{Kind: MsgTerm, Term: &unnumbered}
-	transferred := n.transfer.done()
+	transferred := n.transfer.done() && !n.redisMayBeAnother(now)
 	for _, l := range n.leases.list {
 		transferred = n.exportLease(now, l) && transferred
 	}
@@ -76,6 +76,12 @@ func (n *Node) ExportState(now Instant, leave func(part []byte)) {
 	if part := n.appendLosses(now); part != nil {
 		leave(part)
 	}
+}
+
+// redisMayBeAnother reports whether this node's Redis has yet to open its term. During a move, the term may belong to
+// another Redis, which the successor uses, and which has heard nothing of this node.
+func (n *Node) redisMayBeAnother(now Instant) bool {
+	return !n.ownersRule() && (n.closedNS == 0 || now.MonoNS < n.closedNS)
 }
 
 // appendLosses returns the part of the state about losses, or nil.
@@ -121,7 +127,7 @@ func (n *Node) exportLease(now Instant, l *lease) (known bool) {
 	l.takeOverdraft(now)
 	tick := l.limit().Stamp(now)
 	known = !l.presenting && !l.queued && !l.inFlight && l.account.Unreported() == 0 && l.account.Tokens() == 0 &&
-		l.former.next() == nil
+		l.former.next() == nil && !n.redisMayBeAnother(now)
 	uncopied := n.copier.uncopiedNS != 0 && now.since(n.copier.uncopiedNS) < l.limit().Window
 	if known && !uncopied && !l.copiesLack() {
 		return true

@@ -241,13 +241,10 @@ func (r *budgetRun) comeToRest() {
 func (r *budgetRun) checkRest() {
 	j := r.judge
 	left := r.Limit
-	redisWasAway := r.Redis && r.s.Terms >= 2
 	if r.Window == time.Hour {
 		left = max(0, left-j.spent)
-	} else if redisWasAway || r.s.restarts() > 0 {
-		// A dead node's tokens are written off when they are first wanted. So are those that Redis remembers of a node
-		// that has fenced itself while Redis was away.
-		r.useUp()
+	} else if !r.exact {
+		r.useUp() // the tokens of a node that has died or fenced itself are written off when they are first wanted
 		r.s.wait(r.Window + time.Second)
 	}
 	served := r.useUp()

@@ -76,7 +76,7 @@ func TestTheEndOfAQuotaIsExact(t *testing.T) {
 	long.Test(t)
 	eachCluster(t, []Options{{}, {Distance: far, Redis: true}}, func(t *testing.T, o Options) {
 		for _, o.Spread = range []Spread{Even, Zipf} {
-			o.Keys, o.Day = 4, &Day{Limits: []int64{100, 1000}, Load: 6} // twice the quota in this run
+			o.Keys, o.Day = 4, &Day{Limits: []int64{100, 1000}, Load: 4}
 			o.For = 20 * time.Minute
 			r := Run(o)
 			t.Logf("%d of %d admitted, %d were shown another number", r.Admitted, r.Exact, r.Inexact)
@@ -85,7 +85,7 @@ func TestTheEndOfAQuotaIsExact(t *testing.T) {
 			if o.Distance > 0 {
 				mayBeInexact = r.Admitted
 			}
-			if r.Err != nil || r.Admitted != 2200 || r.Inexact > mayBeInexact {
+			if r.Err != nil || r.Admitted != r.Exact || r.Peak != 1000 || r.Inexact > mayBeInexact {
 				t.Errorf("%+v", r)
 			}
 		}
