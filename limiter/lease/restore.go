@@ -94,7 +94,7 @@ func (n *Node) Restore(now Instant, stored StoredTable) {
 		if n.spends(r.Incarnation) {
 			onTheWay += uses
 		} else if known.Merge(r.Row) != known {
-			behind = append(behind, lackingRow{r, uses})
+			behind = append(behind, lackingRow{r, uses, known != core.Row{}})
 		}
 	}
 	missing := stored.Used - t.Log.Used()
@@ -139,7 +139,8 @@ func (v *view) bothCopiesMayBeGone(now Instant) bool {
 // lackingRow is a row in Redis that is newer than its copy.
 type lackingRow struct {
 	StoredRow
-	uses int64 // that the copy lacks, inside the window or not
+	uses     int64 // that the copy lacks, inside the window or not
+	isCopied bool  // the copy has an earlier state of it
 }
 
 // spends reports whether an incarnation is that of this node or of another member.
@@ -171,6 +172,11 @@ func shareOut(rows []lackingRow, log []StoredRun, n int64, tick time.Duration) (
 			}
 		}
 		slices.Reverse(uses)
+		if uses == nil && r.isCopied && !r.Reclaimed {
+			// The copy must not claim to know these uses, because another node may yet send their ages.
+			r.Row.Granted -= r.uses
+			r.Row.Used -= r.uses
+		}
 		out = append(out, core.PortableRow{
 			Incarnation: r.Incarnation, Row: r.Row, Seq: r.Seq, Reclaimed: r.Reclaimed, Uses: uses,
 		})

@@ -45,19 +45,30 @@ func (n *node) checkVote() {
 		n.unjoinedTicks = 0
 	case n.unjoinedTicks <= ticksIn(votesWithin):
 		n.unjoinedTicks++
-	case !n.w.Available && n.peerMissedStop():
+	case n.peerLacksMajority():
 		n.unjoinedTicks = 0
 	default:
 		n.w.fail("node %d has been served for %v, and is no voter", n.id, votesWithin)
 	}
 }
 
-// peerMissedStop reports whether a node in reach of n takes a stop for a crash that n has seen. It may then lack the
-// majority to add a voter.
-func (n *node) peerMissedStop() bool {
-	return slices.ContainsFunc(n.w.nodes, func(o *node) bool {
-		missed := func(stopped *node) bool { return !stopped.alive && n.left[stopped.id] && !o.left[stopped.id] }
-		return n.inTouchWith(o) && slices.ContainsFunc(n.w.nodes, missed)
+// peerLacksMajority reports whether a node in reach of n has no majority because it has missed a stop that n has seen.
+// In the strict mode, it can then add no voter.
+func (n *node) peerLacksMajority() bool {
+	return !n.w.Available && slices.ContainsFunc(n.w.nodes, func(o *node) bool {
+		var here, away, missed int
+		for _, voter := range o.node.Voters() {
+			switch v := n.w.nodes[voter-1]; {
+			case o.left[v.id]:
+			case o.inTouchWith(v):
+				here++
+			case n.left[v.id]:
+				missed++
+			default:
+				away++
+			}
+		}
+		return n.inTouchWith(o) && missed > 0 && here <= away+missed
 	})
 }
 

@@ -250,3 +250,27 @@ func TestAnEmptyRedisWaitsForTheSavedCountsOfAllNodes(t *testing.T) {
 		}
 	}
 }
+
+// The third node can never present its counts, but Redis has had those of the first in this term.
+func TestARestartDoesNotWaitForANodeThatLacksRedis(t *testing.T) {
+	c := newCluster(t, life.Life{Nodes: 3, Redis: true, Strict: true})
+	first, second, cutOff := c.running[0], c.running[1], c.running[2]
+	c.spend(0, 30)
+	cutOff.noRedis = true
+	c.configured.forget()
+	c.Wait(recoversWithin)
+	for k := range 12 { // so that its journal has counts
+		c.charge(first, 100+k, c.limit, 1)
+	}
+	c.Wait(2 * time.Second)
+	c.stop(first)
+	c.advance()
+	c.settle()
+	first.boot()
+	for k := range 10 {
+		c.Wait(time.Second)
+		if _, r := c.charge(second, 1+k, c.limit, 1); r.Status != life.Admitted {
+			t.Fatalf("after %d s, a healthy node responds with %+v", k+1, r)
+		}
+	}
+}

@@ -157,3 +157,17 @@ func TestNodesThatStopWithTheirLeaderLoseNoQuota(t *testing.T) {
 	l.Changes = []life.Change{changeOf(life.ReplaceAll), stormy(changeOf(life.RemoveNodes, 3, 6, 0, 7))}
 	playIn(t, l, weather{drift: 100e-6, storm: storm{delay: 3 * time.Millisecond, loss: 0.1, redisLate: 0.1}})
 }
+
+// With this seed, the last node of a move follows the new Redis's term in the old one, and is upgraded before anybody
+// has noticed. Its successor must present its uses again.
+func TestANodeThatMovesLastPresentsItsUsesAgain(t *testing.T) {
+	l := life.Life{Seed: 1799557804553708, Strict: true, Nodes: 5, Redis: true, Rest: 3 * time.Second}
+	l.Tenants = []life.Tenant{
+		{Name: "hourly", Tier: "standard"}, {Name: "monthly", Tier: "trial"}, {Name: "small", Tier: "small"},
+	}
+	l.Changes = []life.Change{
+		stormy(changeOf(life.UpgradeAndDrain, 0, 4, 1, 2, 3)), stormy(changeOf(life.KillRedis)),
+		stormy(changeOf(life.MoveRedis)),
+	}
+	playIn(t, l, weather{drift: 400e-6, storm: storm{delay: 3 * time.Millisecond, loss: 0.02, redisLate: 0.3}})
+}

@@ -33,6 +33,20 @@ func TestStrictKeepsTheLimitWhenCountsMove(t *testing.T) {
 				{Kind: Die, At: 60110 * time.Millisecond, Until: 65820 * time.Millisecond, Node: 2},
 			},
 		},
+		// A new keeper guessed that the uses which its copy lacked had left the window. The row then hid another node's
+		// exact copy.
+		"a guess from Redis hides an exact copy": {
+			Seed: 1799557804547384, Nodes: 3, Keys: 1, Limit: 661, Window: 36 * time.Second, Redis: true,
+			Rate: 30.240861338107546, For: 100 * time.Second,
+			Faults: []Fault{
+				{Kind: RedisOff, At: 64885984895, Until: 101574937574, Node: 2},
+				{Kind: Upgrade, At: 49193370094, Node: 2},
+				{Kind: Join, At: 58955009665},
+				{Kind: Drain, At: 58955009665, Node: 1},
+				{Kind: Drain, At: 54716154543, Until: 62088083678, Node: 2},
+				{Kind: Roll, At: 52884621918},
+			},
+		},
 		// A node reached Redis but no other node, so there were no copies of its uses. When Redis failed, the
 		// owners counted what it had used as free.
 		"uses of a partitioned node": {

@@ -154,7 +154,7 @@ func (s *Simulation) liftLosses() {
 }
 
 // checkQuotaLeft sends requests to the running nodes in turn, until each has rejected one. By then, the tenant must
-// have had its quota, but for the error of rule 3.
+// have had its quota. The strict mode may have written off as much as rule 3 allows.
 func (s *Simulation) checkQuotaLeft(k int) {
 	const every = time.Millisecond
 	running := slices.DeleteFunc(slices.Clone(s.nodes), func(n *node) bool { return !n.alive })
@@ -162,7 +162,10 @@ func (s *Simulation) checkQuotaLeft(k int) {
 		s.sendTo(running[0], k) // the write-off of a dead node's tokens begins when they are wanted
 		s.wait(s.Window + s.Window/8)
 	}
-	least := s.Limit - s.errorAtRest(s.faultsSince(0), s.Limit)
+	least := s.Limit
+	if !s.Available {
+		least -= s.errorAtRest(s.faultsSince(0), s.Limit)
+	}
 	for rejected, i := 0, 0; rejected < len(running) && s.Err == nil; i++ {
 		n := running[i%len(running)]
 		q := s.sendTo(n, k)
@@ -176,7 +179,7 @@ func (s *Simulation) checkQuotaLeft(k int) {
 		// A use comes back with the last one of its group, so a little after its window.
 		expired, _ := slices.BinarySearch(s.admits[k], s.now-int64(s.Window+s.Window/32))
 		if count := int64(len(s.admits[k]) - expired); q.quota.Unanswered || count < least {
-			s.fail("at rest, node %d rejects key %d (unknown: %v) after %d admissions, but rule 3 promises %d",
+			s.fail("at rest, node %d rejects key %d (unknown: %v) after %d admissions, want %d",
 				n.id, k, q.quota.Unanswered, count, least)
 		}
 	}
