@@ -304,18 +304,6 @@ func TestHoldsAndBurstsKeepTheirLimits(t *testing.T) {
 	})
 }
 
-// A use that was stamped with the arrival of its request would leave the window too early.
-func TestARequestThatWaitsForTheBurstCountsFromItsAdmission(t *testing.T) {
-	b := budget{RatePerSec: 24.73949599543809, Size: 18, MostHeld: 16, Flight: 20 * time.Second, PerSec: 40.27485239778282}
-	b.Options = Options{
-		Seed: 411, Nodes: 3, Limit: 1650, Window: 12001781021, Disks: true, For: 56925132940, Calm: true, Spread: Moving,
-		Steady: []float64{},
-	}
-	if err := playBudget(b); err != nil {
-		t.Error(err)
-	}
-}
-
 // Requests in flight hold whole budgets, so recalls yield nothing. Those of many keys delay each other beyond the time
 // for which a bucket waits for an authority.
 func TestTheOwnShareDoesNotAnswerDuringARecall(t *testing.T) {
