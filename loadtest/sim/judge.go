@@ -8,7 +8,7 @@ import (
 // The judge holds each admission to the limiter's promise. It knows only the times of admissions and the log of faults.
 //
 //  1. Without a fault or an overload, counts are exact. For windows under a minute, a process that gets requests while
-//     it starts, as in an upgrade, counts as a fault.
+//     it starts, as in an upgrade, counts as a fault. In several regions, each node may exceed such a window by a lease.
 //  2. Each fault adds at most one quota, and an even split of the cluster two. A start during a fault counts as a
 //     fault, but where nodes share only Redis, it adds only a sixth and the quota that comes back meanwhile. For
 //     windows under 10 s, each node may serve the limit for those seconds.
@@ -34,6 +34,9 @@ func (s *Simulation) admitted(k int) {
 		return
 	}
 	excess, rule := s.allowedExcess(limit, s.Window, s.admits[k][s.first[k]])
+	if s.Available && s.Distance > 0 && s.Window < time.Minute {
+		excess += int64(s.mostRunning) * leaseOf(limit)
+	}
 	if count > limit+excess {
 		s.Worst = max(s.Worst, count-limit-excess)
 		s.fail("key %d has %d admissions in a window of %v, but %s allows %d + %d", k, count, s.Window, rule, limit, excess)
