@@ -8,7 +8,8 @@ import (
 // The judge holds each admission to the limiter's promise. It knows only the times of admissions and the log of faults.
 //
 //  1. Without a fault or an overload, counts are exact. For windows under a minute, a process that gets requests while
-//     it starts, as in an upgrade, counts as a fault. In several regions, each node may exceed such a window by a lease.
+//     it starts, as in an upgrade, counts as a fault. In several regions, each node may exceed such a window by a
+//     lease.
 //  2. Each fault adds at most one quota, and an even split of the cluster two. A start during a fault counts as a
 //     fault, but where nodes share only Redis, it adds only a sixth and the quota that comes back meanwhile. For
 //     windows under 10 s, each node may serve the limit for those seconds.
