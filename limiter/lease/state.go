@@ -81,7 +81,8 @@ func (n *Node) ExportState(now Instant, leave func(part []byte)) {
 // redisMayBeAnother reports whether this node's Redis has yet to open its term. During a move, the term may belong to
 // another Redis, which the successor uses, and which has heard nothing of this node.
 func (n *Node) redisMayBeAnother(now Instant) bool {
-	return !n.ownersRule() && (n.closedNS == 0 || now.MonoNS < n.closedNS)
+	noBeatInTerm := n.closedNS == 0 && n.counts.Terms > 0 // of an inherited term, the predecessor has judged
+	return !n.ownersRule() && (noBeatInTerm || now.MonoNS < n.closedNS)
 }
 
 // appendLosses returns the part of the state about losses, or nil.
