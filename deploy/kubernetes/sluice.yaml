@@ -5,9 +5,7 @@
 #   kubectl apply -f sluice.yaml
 #   kubectl set image statefulset/sluice sluice=REGISTRY/sluice:1.5.0     # an upgrade
 #
-# When you change replicas, change cluster.nodes, too. If you use the Deployment of former versions: apply this file in
-# addition, wait until the new pods are ready, and then run kubectl delete deployment sluice. Both are one cluster in the
-# meantime.
+# When you change replicas, change cluster.nodes, too.
 ---
 # Source: sluice/templates/disruption.yaml
 apiVersion: policy/v1

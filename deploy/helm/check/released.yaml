@@ -5,9 +5,6 @@
 #   kubectl create secret generic sluice --from-literal=gossip="$(openssl rand -base64 32)" --from-literal=token="$(openssl rand -hex 24)"
 #   kubectl apply -f sluice.yaml
 #   kubectl set image statefulset/sluice sluice=REGISTRY/sluice:1.5.0     # an upgrade
-#
-# If you use the Deployment of former versions: apply this file in addition, wait until the new pods are
-# ready, and then run kubectl delete deployment sluice. Both are one cluster in the meantime.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: sluice}
