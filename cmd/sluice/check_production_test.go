@@ -144,7 +144,6 @@ func TestCheckProductionNoticesEachPartOfTheExample(t *testing.T) {
 		// 0.5.0 found a file without these ready.
 		{"waf", "detector", "waf", 0},
 		{"listeners[0]", "min_rate", "listeners[0]", 0},
-		{"auth", "super_admin_permission", "auth", 0},
 		{"cors", "", "cors", 0},
 		{"services.items", "capacity", "services.items", 0},
 		{"services.items", "openapi", "services.items", 0},

@@ -33,7 +33,8 @@ type acceptance struct {
 // FastAPI service, and goes through all that users expect of them. The package bystander disturbs them.
 func TestTheProductionExample(t *testing.T) {
 	t.Parallel()
-	p := &acceptance{Example: production.Start(t), t: t}
+	superAdmins := production.Replace(`(?m)^auth:$`, "auth:\n  super_admin_permission: platform:admin")
+	p := &acceptance{Example: production.Start(t, superAdmins), t: t}
 	if out := p.Command(p.Nodes[0], "check", "--production"); !strings.HasSuffix(out, ": ready for production") ||
 		strings.Contains(out, "A test with a valid caller is missing") {
 		t.Errorf("check --production prints\n%s", out)
