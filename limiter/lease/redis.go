@@ -164,7 +164,7 @@ func (r *redisClient) beat(now Instant) Call {
 	}
 	// Redis must have the saved counts of all nodes in touch before it grants. Those of a majority are too few if one of
 	// its nodes has lost its disk. A node whose calls time out gets about as much time as one that stays away.
-	// A Redis that is still in the term in which this node last ran has them already.
+	// A Redis that is still in the term in which this node last ran has them already, unless it has loaded a snapshot.
 	patient := !r.view.sameRedisAsBefore() && (!r.o.Available || r.view.termAge(now) < silentFor)
 	transfers := func(p *peer) bool { return p.inTouch(now) && (p.redisUp || patient) && p.transferred < r.view.termID }
 	if r.view.restoring(now) && (!r.transfer.done() || slices.ContainsFunc(r.view.peers, transfers)) {
