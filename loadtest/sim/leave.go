@@ -71,6 +71,7 @@ func (n *node) awaitFlush(name lease.Member, sinceNS int64) {
 // end ends the node.
 func (n *node) end() {
 	n.alive = false
+	n.endedNS = n.w.now
 	n.predecessors = nil
 	n.logEnd()
 }

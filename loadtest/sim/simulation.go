@@ -68,6 +68,7 @@ type node struct {
 	side    int // of a split; nodes reach only those on their own side
 	oneWay  map[int]bool
 	bornNS  int64
+	endedNS int64
 	againNS int64 // when the next take must be repeated
 	busyNS  int64 // until when it works on the messages that it has got
 
