@@ -41,7 +41,7 @@ type dayRun struct {
 	missing  []string
 }
 
-// newDayRun prepares a day for the rows, and starts none of them; close undoes it.
+// newDayRun prepares a day for rows of one table, and starts none of them; close undoes it.
 func newDayRun(ctx context.Context, o options, rows []dayRow) (*dayRun, error) {
 	o.machine.pin = false // three nodes and Redis need more than one CPU
 	r, err := newRig(ctx, nil, o.machine)
@@ -59,7 +59,8 @@ func newDayRun(ctx context.Context, o options, rows []dayRow) (*dayRun, error) {
 	}
 	// The load's thread must find a free processor of Go after each system call, however busy the relays are.
 	runtime.GOMAXPROCS(runtime.NumCPU() + relayProcs)
-	return &dayRun{options: o, rig: r, day: day.New(o.dayCrowd), entries: map[string]*dayEntry{}}, nil
+	traffic := day.NewPart(o.dayCrowd, rows[0].table().part)
+	return &dayRun{options: o, rig: r, day: traffic, entries: map[string]*dayEntry{}}, nil
 }
 
 func (r *dayRun) close() {
@@ -70,7 +71,7 @@ func (r *dayRun) close() {
 	r.rig.close()
 }
 
-// runDay measures the rows, one group after the other. With --pgo it only records their profiles.
+// runDay measures rows of one table, one group after the other. With --pgo it only records their profiles.
 func runDay(ctx context.Context, o options, rows []dayRow) (*report.Day, []cpuProfile, error) {
 	run, err := newDayRun(ctx, o, rows)
 	if err != nil {
@@ -89,7 +90,8 @@ func runDay(ctx context.Context, o options, rows []dayRow) (*report.Day, []cpuPr
 			}
 		}
 	}
-	result := &report.Day{Slice: o.daySlice, Missing: run.missing}
+	table := rows[0].table()
+	result := &report.Day{Title: table.title, BaseLabel: table.baseLabel, Slice: o.daySlice, Missing: run.missing}
 	for _, row := range rows {
 		if e := run.entries[row.name]; e != nil {
 			result.Rows = append(result.Rows, e.judge())
@@ -136,10 +138,10 @@ func (r *dayRun) enter(ctx context.Context, rows []dayRow) (all, fresh []*dayEnt
 			return nil, nil, err
 		}
 		e := &dayEntry{deployment: d, greedyAdmitted: map[string]int64{}, result: report.DayRow{
-			Name: row.name, Label: row.label, HAProxy: row.haproxy(), Cluster: row.cluster, Redis: row.redis,
+			Name: row.name, Label: row.label, Base: row.base(), Cluster: row.cluster, Redis: row.redis,
 			Direct: row.program == "",
 		}}
-		if row.isSluice() && row.over == load.Plain {
+		if row.isSluice() && row.over == load.Plain && !row.whole {
 			e.result.Alone = row.sibling(dayAlone)
 		}
 		r.entries[row.name] = e
@@ -210,7 +212,10 @@ func (r *dayRun) probe(ctx context.Context, e *dayEntry) error {
 		}
 	}
 	if e.row.isRival() {
-		return e.proveSharing(ctx, r.day.Overrun())
+		return e.proveSharing(ctx, r.day.Overrun(""))
+	}
+	if e.row.program == wholeProgram {
+		return e.proveWholeJob(ctx, r.rig.credentials, r.day.Overrun)
 	}
 	for _, node := range e.nodes {
 		if err := probeDay(ctx, node, r.rig.credentials.refused); err != nil {

@@ -148,6 +148,9 @@ func (r *rig) startDayNode(ctx context.Context, d *deployment, i int, settings d
 	case luaProgram:
 		c.config = "day-nginx-lua.conf"
 		c.arguments = nginxArguments
+	case wholeProgram:
+		c.config = "whole-nginx.conf"
+		c.arguments = nginxArguments
 	}
 	s, err := r.site(c)
 	if err != nil {
@@ -158,6 +161,11 @@ func (r *rig) startDayNode(ctx context.Context, d *deployment, i int, settings d
 	s.Day = settings
 	if err := os.Mkdir(s.Dir, 0o700); err != nil {
 		return nil, err
+	}
+	if c.program == wholeProgram {
+		if err := writeWholeFiles(s.Dir); err != nil {
+			return nil, err
+		}
 	}
 	run := &running{contestant: c, site: s}
 	return run, r.run(ctx, run)
@@ -210,7 +218,7 @@ func (d *deployment) awaitReady(ctx context.Context) error {
 
 // check returns an error unless every node is ready, sees the others, and has the authority that the row claims.
 func (d *deployment) check(ctx context.Context) error {
-	if d.row.program == "haproxy" {
+	if d.row.program == "haproxy" || d.row.program == wholeProgram { // they are ready when they listen
 		return nil
 	}
 	if d.row.isRival() {

@@ -76,7 +76,10 @@ func (d *deployment) proveSharing(ctx context.Context, overrun day.Plan) error {
 	}
 	tenant := overrun.Tenants[0]
 	quota := int64(tenant.Tier.PerHour)
-	refilled := 1 + int64(time.Since(start).Hours()*float64(quota))
+	refilled := int64(0)
+	if d.row.program == traefikProgram { // the others count in a fixed window
+		refilled = 1 + int64(time.Since(start).Hours()*float64(quota))
+	}
 	tally := overrun.Tally(outcomes, 0, 0)
 	admitted := tally.GreedyAdmitted[tenant.Name]
 	if admitted < quota || admitted > quota+refilled || tally.Failed > 0 {

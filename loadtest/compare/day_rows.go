@@ -14,6 +14,7 @@ type dayRow struct {
 	name, label string
 	program     string // key in programs; empty: requests go directly to the upstream
 	before      bool   // a row of --before
+	whole       bool   // a row of wholeJob
 
 	// group names the rows that run at the same time and take turns. Rows without one take part in every group of
 	// their protocol.
@@ -26,6 +27,21 @@ type dayRow struct {
 	redisRTT               time.Duration // from all nodes to Redis, if they have no distance
 }
 
+// tableOfDay is a table whose rows get the same day.
+type tableOfDay struct {
+	name      string // in --only, and of its marks in a document
+	title     string
+	baseLabel string // the denominator of its ratios
+	part      int    // see day.NewPart
+}
+
+var (
+	ordinaryDay = tableOfDay{name: "day", title: "An ordinary day", baseLabel: "HAProxy", part: 1}
+
+	// The whole day would overload nginx with ModSecurity on two cores.
+	wholeJob = tableOfDay{name: "whole", title: "The whole job, for a third of the tenants", baseLabel: "nginx", part: 3}
+)
+
 // The rows with which the others compare.
 const (
 	dayDirect  = "day-direct"
@@ -33,6 +49,8 @@ const (
 	dayAlone   = "day-alone"
 
 	dayHAProxyH2 = "day-haproxy-h2"
+
+	wholeNginx = "whole-nginx"
 )
 
 const (
@@ -41,7 +59,7 @@ const (
 	continent = 300 * time.Millisecond
 )
 
-// dayRows in the order of the table.
+// dayRows in the order of the tables.
 var dayRows = []dayRow{
 	{name: dayDirect, label: "no proxy"},
 	{name: dayHAProxy, label: "HAProxy: verify, count locally, log", program: "haproxy"},
@@ -75,6 +93,11 @@ var dayRows = []dayRow{
 	{name: "day-control-h2", label: "HAProxy again (control), TLS and HTTP/2", program: "haproxy", over: load.HTTP2},
 	inCluster(dayRow{name: "day-cluster-h2", label: "**sluice, cluster, TLS and HTTP/2**", group: "h2",
 		over: load.HTTP2}),
+
+	{name: "whole-direct", label: "no proxy", whole: true, group: "whole"},
+	{name: wholeNginx, label: "nginx with Lua, Redis and ModSecurity", program: wholeProgram, whole: true,
+		group: "whole", redis: true},
+	inCluster(dayRow{name: "whole-cluster", label: "**sluice, cluster**", whole: true, group: "whole"}),
 }
 
 func inCluster(row dayRow) dayRow {
@@ -86,11 +109,11 @@ func inCluster(row dayRow) dayRow {
 // sameLatency is the ratio up to which two latencies count as the same. It allows for the noise between two slices.
 const sameLatency = 1.25
 
-// dayGoals returns the goals of every row with a cluster.
+// dayGoals returns the goals of every row of the ordinary day with a cluster.
 func dayGoals() []report.DayGoal {
 	var goals []report.DayGoal
 	for _, row := range dayRows {
-		if !row.cluster {
+		if !row.cluster || row.whole {
 			continue
 		}
 		add := func(what string, figure report.DayFigure, base string, atMost float64) {
@@ -103,8 +126,8 @@ func dayGoals() []report.DayGoal {
 			if row.over == load.Plain {
 				add("CPU time / no cluster", report.CPURatio, dayAlone, 1.1)
 			}
-			add("CPU time / HAProxy", report.CPURatio, row.haproxy(), row.cpuGoal())
-			add("p99 / HAProxy", report.P99Ratio, row.haproxy(), 1.2)
+			add("CPU time / HAProxy", report.CPURatio, row.base(), row.cpuGoal())
+			add("p99 / HAProxy", report.P99Ratio, row.base(), 1.2)
 			continue
 		}
 		near := slices.IndexFunc(dayRows, func(r dayRow) bool { return r.group == row.group && r.rtt == 0 })
@@ -125,8 +148,18 @@ func (r dayRow) cpuGoal() float64 {
 	return 1.1
 }
 
-// haproxy returns the name of HAProxy's row over the same protocol.
-func (r dayRow) haproxy() string {
+func (r dayRow) table() tableOfDay {
+	if r.whole {
+		return wholeJob
+	}
+	return ordinaryDay
+}
+
+// base returns the name of the row in the denominator of this one's ratios.
+func (r dayRow) base() string {
+	if r.whole {
+		return wholeNginx
+	}
 	if r.over == load.HTTP2 {
 		return dayHAProxyH2
 	}

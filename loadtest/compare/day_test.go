@@ -33,7 +33,9 @@ func TestSelectRows(t *testing.T) {
 		days, saturated []string
 	}{
 		{"", dayNames(dayRows), names(usual)},
-		{"day", dayNames(dayRows), nil},
+		{"day,whole", dayNames(dayRows), nil},
+		{"day", dayNames(dayRows[:len(dayRows)-3]), nil},
+		{"whole", []string{"whole-direct", "whole-nginx", "whole-cluster"}, nil},
 		{"saturated", nil, names(usual)},
 		{"sluice-observed,day-redis,day-haproxy", []string{"day-haproxy", "day-redis"}, []string{"sluice-observed"}},
 	} {
@@ -178,6 +180,7 @@ func TestTheConfigurationsOfTheRivalsRender(t *testing.T) {
 	for name, redis := range map[string]string{
 		"day-traefik.yaml":   `endpoints: ["127.0.0.1:6379"]`,
 		"day-nginx-lua.conf": `connect("127.0.0.1", 6379)`,
+		"whole-nginx.conf":   `redis_port = 6379,`,
 	} {
 		s := site{Dir: t.TempDir(), Day: daySite{Tiers: day.Tiers, Redis: "127.0.0.1:6379"}}
 		if err := s.render(name); err != nil {
@@ -208,7 +211,7 @@ func TestNodesThatCountAloneDoNotProveASharedQuota(t *testing.T) {
 			defer node.Close()
 			d.addresses = append(d.addresses, node.Listener.Addr().String())
 		}
-		if err := d.proveSharing(t.Context(), day.New(1).Overrun()); (err == nil) != shared {
+		if err := d.proveSharing(t.Context(), day.New(1).Overrun("")); (err == nil) != shared {
 			t.Errorf("with a shared counter: %v; got %v", shared, err)
 		}
 	}

@@ -2,6 +2,7 @@
 //
 //	go run ./loadtest/compare              all tables
 //	go run ./loadtest/compare --only day   the ordinary day
+//	go run ./loadtest/compare --only whole a third of it, beside nginx with Lua, Redis and ModSecurity
 //	go run ./loadtest/compare soak         memory and goroutines under load over time
 //	go run ./loadtest/compare idle         memory of idle connections and of WebSockets
 //	go run ./loadtest/compare outage       what clients get while Redis is down
@@ -26,7 +27,8 @@
 //     alive on both sides.
 //  2. Each proxy must prove the features that the table claims: it rejects a missing, an expired and a forged token,
 //     counts the tenant's requests, and writes its log. The day's rivals (day_rivals.go) claim no check of tokens, and
-//     get the tenant in two more headers. They must admit one quota over all three nodes.
+//     get the tenant in two more headers. They must admit one quota over all three nodes. The row that does the whole
+//     job has further proofs (whole_proofs.go).
 //  3. Rounds are interleaved and their order changes. Ratios compare the same rounds. A row with a failed request
 //     shows no figures.
 //  4. HAProxy runs twice. A difference within the range of that control is noise. No table goes into a document unless

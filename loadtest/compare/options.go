@@ -53,7 +53,7 @@ func parseOptions(args []string) (o options, err error) {
 		"another gateway `binary`, measured in the same rounds to show the effect of a change")
 	f.StringVar(&o.json, "json", "", "write every sample to this `file`")
 	f.StringVar(&o.doc, "doc", "",
-		"put the tables between the day marks and the compare marks of this Markdown `file`, unless the host is noisy")
+		"put the tables between the marks day, whole and compare of this Markdown `file`, unless the host is noisy")
 	f.StringVar(&o.profileDir, "profile", "",
 		"after the rounds, write CPU profiles of sluice under its load to this `directory`")
 	f.StringVar(&o.pgo, "pgo", "",
@@ -75,15 +75,12 @@ func parseOptions(args []string) (o options, err error) {
 	return o, nil
 }
 
-// Names in --only for all rows of the ordinary day, and for those of the other tables.
-const (
-	dayTable        = "day"
-	saturatedTables = "saturated"
-)
+// saturatedTables is the name in --only for all tables that are not of the day.
+const saturatedTables = "saturated"
 
 // selectable lists the names for --only.
 func selectable() string {
-	all := []string{dayTable, saturatedTables}
+	all := []string{ordinaryDay.name, wholeJob.name, saturatedTables}
 	for _, row := range dayRows {
 		all = append(all, row.name)
 	}
@@ -93,7 +90,7 @@ func selectable() string {
 // selectRows returns the rows that only names, in the order of their tables. Empty means all tables.
 func selectRows(only string) (days []dayRow, saturated []contestant, err error) {
 	if only == "" {
-		only = dayTable + "," + saturatedTables
+		only = ordinaryDay.name + "," + wholeJob.name + "," + saturatedTables
 	}
 	wanted := strings.Split(only, ",")
 	for _, name := range wanted {
@@ -102,7 +99,7 @@ func selectRows(only string) (days []dayRow, saturated []contestant, err error) 
 		}
 	}
 	for _, row := range dayRows {
-		if slices.Contains(wanted, row.name) || slices.Contains(wanted, dayTable) {
+		if slices.Contains(wanted, row.name) || slices.Contains(wanted, row.table().name) {
 			days = append(days, row)
 		}
 	}

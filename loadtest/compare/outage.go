@@ -46,9 +46,9 @@ func outage(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	withoutRedis := len(saturated) > 0 || slices.ContainsFunc(rows, func(row dayRow) bool { return !row.redis })
-	if withoutRedis || *length < time.Second || f.NArg() > 0 {
-		return errors.New("outage: want no arguments, only rows of the day with Redis, and at least a second")
+	unfit := len(saturated) > 0 || slices.ContainsFunc(rows, func(row dayRow) bool { return !row.redis || row.whole })
+	if unfit || *length < time.Second || f.NArg() > 0 {
+		return errors.New("outage: want no arguments, only rows of the ordinary day with Redis, and at least a second")
 	}
 	for fault := range strings.SplitSeq(*faults, ",") {
 		if redisFaults[fault] == nil {

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"os"
 	"strconv"
+	"strings"
 	"time"
 
 	"sluice/loadtest/compare/load"
@@ -86,12 +87,21 @@ type answer struct {
 	body   []byte
 }
 
-func (p *prober) get(path, token string) (answer, error) {
-	req, err := http.NewRequestWithContext(p.ctx, http.MethodGet, p.run.over.Scheme()+"://"+p.run.site.Address+path, nil)
+func (p *prober) get(path, token string) (answer, error) { return p.send(path, token, "") }
+
+// send posts the JSON, or sends a GET if it is empty.
+func (p *prober) send(path, token, jsonBody string) (answer, error) {
+	url := p.run.over.Scheme() + "://" + p.run.site.Address + path
+	req, err := http.NewRequestWithContext(p.ctx, http.MethodGet, url, strings.NewReader(jsonBody))
 	if err != nil {
 		return answer{}, err
 	}
 	maps.Copy(req.Header, p.header)
+	req.Host = p.header.Get("Host") // empty: that of the URL
+	if jsonBody != "" {
+		req.Method = http.MethodPost
+		req.Header.Set("Content-Type", "application/json")
+	}
 	if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 
 	"sluice/loadtest/compare/report"
 )
@@ -26,12 +27,18 @@ var hints = map[string]string{
 	luaProgram:     "apt-get install nginx-light libnginx-mod-http-lua lua-nginx-redis",
 	traefikProgram: "put traefik 3.4 or newer into bin/ or PATH; conda-forge has it",
 	"caddy":        "GOBIN=$PWD/bin go install github.com/caddyserver/caddy/v2/cmd/caddy@v2.11.9",
+
+	wholeProgram: "apt-get install libnginx-mod-http-lua libnginx-mod-http-modsecurity lua-nginx-redis lua-cjson " +
+		"lua-luaossl libjemalloc2",
 }
 
 // findProgram searches the module's bin/, PATH, and the usual directories for servers, which may not be in PATH.
 func findProgram(name string) program {
-	if name == luaProgram {
-		return findNginxWithLua()
+	switch name {
+	case luaProgram:
+		return findNginxWithLua(name)
+	case wholeProgram:
+		return findNginxWithLua(name, wholeFiles...)
 	}
 	for _, candidate := range []string{filepath.Join("bin", name), name, "/usr/sbin/" + name, "/usr/local/sbin/" + name} {
 		if path, err := exec.LookPath(candidate); err == nil {
@@ -43,10 +50,11 @@ func findProgram(name string) program {
 	return program{hint: hints[name]}
 }
 
-func findNginxWithLua() program {
-	nginx := program{path: findProgram("nginx").path, hint: hints[luaProgram]}
-	for _, file := range append([]string{luaRedis}, luaModules...) {
-		if _, err := os.Stat(file); err != nil {
+// findNginxWithLua returns nginx if Lua and Redis's client are installed, and a file for each of the other patterns.
+func findNginxWithLua(name string, others ...string) program {
+	nginx := program{path: findProgram("nginx").path, hint: hints[name]}
+	for _, pattern := range slices.Concat([]string{luaRedis}, luaModules, others) {
+		if files, _ := filepath.Glob(pattern); len(files) == 0 {
 			nginx.path = ""
 		}
 	}

@@ -250,6 +250,9 @@ func (r *rig) run(ctx context.Context, run *running) (err error) {
 		Path: r.programs[c.program].path, Args: c.arguments(run.site), Dir: r.dir, CPUs: r.proxyCPUs,
 		Env: []string{"HOME=" + r.dir, "XDG_DATA_HOME=" + r.dir, "XDG_CONFIG_HOME=" + r.dir},
 	}
+	if c.program == wholeProgram {
+		command.Env = append(command.Env, "LD_PRELOAD="+jemalloc)
+	}
 	if c.twoCPUs && len(r.proxyCPUs) > 0 {
 		command.CPUs = []int{r.proxyCPUs[0], r.loadCPUs[0]}
 	}

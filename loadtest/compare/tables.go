@@ -13,7 +13,7 @@ import (
 	"sluice/loadtest/compare/report"
 )
 
-// compare measures and prints the tables: first the ordinary day, then the saturated proxies.
+// compare measures and prints the tables: first those of the day, then the saturated proxies.
 func compare(ctx context.Context, args []string) error {
 	o, err := parseOptions(args)
 	if err != nil {
@@ -64,12 +64,23 @@ func measureTables(ctx context.Context, o options, days []dayRow, chosen []conte
 	rep := report.Report{Command: o.command(), Started: time.Now(), Machine: report.ThisMachine()}
 	rep.Machine.Versions = versions()
 	var dayProfiles, saturatedProfiles []cpuProfile
-	if len(days) > 0 { // first, because the saturated tables pin this process
-		rep.Day, dayProfiles, err = runDay(ctx, o, days)
+	for _, table := range []tableOfDay{ordinaryDay, wholeJob} { // first, because the saturated tables pin this process
+		rows := slices.DeleteFunc(slices.Clone(days), func(row dayRow) bool { return row.table() != table })
+		if len(rows) == 0 {
+			continue
+		}
+		result, profiles, err := runDay(ctx, o, rows)
 		if err != nil {
 			return err
 		}
-		if err := publishDay(o, rep, judged.day); err != nil {
+		dayProfiles = append(dayProfiles, profiles...)
+		if table == wholeJob {
+			result.Versions = wholeVersions()
+			rep.Whole = result
+		} else {
+			rep.Day = result
+		}
+		if err := publishDay(o, rep, table.name, *result, judged.day); err != nil {
 			return err
 		}
 	}
@@ -96,19 +107,19 @@ func measureTables(ctx context.Context, o options, days []dayRow, chosen []conte
 }
 
 // publishDay prints the table, and puts it into the document. The goals are for developers, not for the manual.
-func publishDay(o options, rep report.Report, judged []report.DayGoal) error {
+func publishDay(o options, rep report.Report, mark string, result report.Day, judged []report.DayGoal) error {
 	if o.pgo != "" {
 		return nil
 	}
 	var text strings.Builder
-	if err := errors.Join(rep.DayMarkdown(os.Stdout, judged), rep.DayMarkdown(&text, nil)); err != nil {
+	if err := errors.Join(rep.DayMarkdown(os.Stdout, result, judged), rep.DayMarkdown(&text, result, nil)); err != nil {
 		return err
 	}
 	fmt.Println()
-	if err := rep.Day.Noise(); err != nil && o.doc != "" {
+	if err := result.Noise(); err != nil && o.doc != "" {
 		return fmt.Errorf("%s is unchanged: %w", o.doc, err)
 	}
-	return replaceInDocument(o.doc, "day", text.String())
+	return replaceInDocument(o.doc, mark, text.String())
 }
 
 // publishSaturated is publishDay for the other tables.

@@ -83,20 +83,26 @@ type Day struct {
 	ordinary, greedy []*Tenant
 	lottery          []*Tenant // each ordinary tenant once for every 1,000 of its quota
 	perSec           float64   // requests of all ordinary tenants
+	part             int       // it is one of so many parts of the whole day
 	random           *rand.Rand
 }
 
 // New returns a day whose tenants have no tokens yet; see Renew. It has crowd times the tenants of the tiers, who share
 // the same number of requests.
-func New(crowd int) *Day {
-	d := &Day{random: rand.New(rand.NewPCG(1, 2))}
+func New(crowd int) *Day { return NewPart(crowd, 1) }
+
+// NewPart is New with only one in part of each tier's tenants, and so of the requests. The greedy tenants keep their
+// share of the requests.
+func NewPart(crowd, part int) *Day {
+	d := &Day{part: part, random: rand.New(rand.NewPCG(1, 2))}
 	for _, tier := range Tiers {
-		for range crowd * tier.Tenants {
+		tenants := tier.Tenants / part
+		for range crowd * tenants {
 			tenant := &Tenant{Name: fmt.Sprintf("org_%04d", len(d.ordinary)), Tier: tier, client: len(d.ordinary)}
 			d.ordinary = append(d.ordinary, tenant)
 			d.lottery = append(d.lottery, slices.Repeat([]*Tenant{tenant}, tier.PerHour/1000)...)
 		}
-		d.perSec += usedShare * float64(tier.Tenants*tier.PerHour) / time.Hour.Seconds()
+		d.perSec += usedShare * float64(tenants*tier.PerHour) / time.Hour.Seconds()
 	}
 	for i := range greedyTenants {
 		tenant := &Tenant{Name: fmt.Sprintf("%s%d", greedyPrefix, i), Tier: Tiers[0], client: len(d.ordinary) + i}
@@ -123,7 +129,7 @@ func (d *Day) Next(length time.Duration) Plan {
 		arrivals = append(arrivals, page...)
 	}
 	for i, tenant := range d.greedy {
-		for _, due := range d.poisson(greedyPerSec, length) {
+		for _, due := range d.poisson(greedyPerSec/float64(d.part), length) {
 			arrivals = append(arrivals, arrival{due, tenant, d.greedyNode(i)})
 		}
 	}
@@ -152,10 +158,13 @@ func (d *Day) WarmUp() Plan {
 	return d.plan(arrivals)
 }
 
-// Overrun returns a plan in which a new tenant without a token sends half of its quota to each node. Nodes that count
+// OverrunTenant is the tenant of Overrun. It has the first tier.
+const OverrunTenant = greedyPrefix + "overrun"
+
+// Overrun returns a plan in which a new tenant with this token sends half of its quota to each node. Nodes that count
 // alone admit all of it.
-func (d *Day) Overrun() Plan {
-	tenant := &Tenant{Name: greedyPrefix + "overrun", Tier: Tiers[0]}
+func (d *Day) Overrun(token string) Plan {
+	tenant := &Tenant{Name: OverrunTenant, Tier: Tiers[0], token: token}
 	arrivals := make([]arrival, Nodes*tenant.Tier.PerHour/2)
 	for i := range arrivals {
 		arrivals[i] = arrival{seconds(float64(i) / d.perSec), tenant, i % Nodes}

@@ -6,8 +6,12 @@ import (
 	"time"
 )
 
-// Day is the result of the ordinary day.
+// Day is a table of the ordinary day.
 type Day struct {
+	Title     string            `json:"title"`
+	BaseLabel string            `json:"base_label"`         // names the denominator in the columns with ratios
+	Versions  map[string]string `json:"versions,omitempty"` // of parts that only this table has, by name
+
 	Slice   time.Duration `json:"slice_ns"`
 	Rows    []DayRow      `json:"rows"`
 	Missing []string      `json:"missing"` // rows left out, with the reason
@@ -18,7 +22,7 @@ type Day struct {
 type DayRow struct {
 	Name    string      `json:"name"`
 	Label   string      `json:"label"`
-	HAProxy string      `json:"haproxy"`         // the row of the column "× HAProxy"
+	Base    string      `json:"base"`            // the row in the denominator of its ratios
 	Alone   string      `json:"alone,omitempty"` // the row of the same binary without a cluster
 	Direct  bool        `json:"direct"`          // there is no proxy
 	Cluster bool        `json:"cluster"`

@@ -4,33 +4,40 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 )
 
-var dayColumns = []string{
-	"three nodes", "CPU µs per request", "× HAProxy", "p50 µs", "added to p50", "p99 µs", "p99 × HAProxy",
-	"waited", "rejected below quota", "messages per 1,000",
+func (d Day) columns() []string {
+	return []string{
+		"three nodes", "CPU µs per request", "× " + d.BaseLabel, "p50 µs", "added to p50", "p99 µs",
+		"p99 × " + d.BaseLabel, "waited", "rejected below quota", "messages per 1,000",
+	}
 }
 
-// DayMarkdown writes the ordinary day as a document section: facts, table, goals, notes.
-func (r Report) DayMarkdown(w io.Writer, goals []DayGoal) error {
+// DayMarkdown writes a table of the day as a document section: facts, table, goals, notes.
+func (r Report) DayMarkdown(w io.Writer, d Day, goals []DayGoal) error {
 	var b strings.Builder
+	versions := map[string]string{}
+	maps.Copy(versions, r.Machine.Versions)
+	maps.Copy(versions, d.Versions)
+	r.Machine.Versions = versions
 	r.writeMachine(&b)
 	fmt.Fprintf(&b, "Nothing pinned. Slices of %v in interleaved rounds; in parentheses the lowest and highest.\n",
-		r.Day.Slice)
-	b.WriteString("\n**An ordinary day**\n\n")
-	writeCells(&b, dayColumns)
-	b.WriteString(strings.Repeat("| --- ", len(dayColumns)) + "|\n")
+		d.Slice)
+	fmt.Fprintf(&b, "\n**%s**\n\n", d.Title)
+	writeCells(&b, d.columns())
+	b.WriteString(strings.Repeat("| --- ", len(d.columns())) + "|\n")
 	var notes []string
-	for _, row := range r.Day.Rows {
-		writeCells(&b, r.Day.cells(row))
+	for _, row := range d.Rows {
+		writeCells(&b, d.cells(row))
 		for _, note := range row.Notes {
 			notes = append(notes, row.Label+": "+note)
 		}
 	}
-	r.Day.writeGoals(&b, goals)
-	for _, missing := range r.Day.Missing {
+	d.writeGoals(&b, goals)
+	for _, missing := range d.Missing {
 		notes = append(notes, "Left out: "+missing)
 	}
 	writeList(&b, notes)
@@ -40,7 +47,7 @@ func (r Report) DayMarkdown(w io.Writer, goals []DayGoal) error {
 
 func (d Day) cells(row DayRow) []string {
 	if reason := row.invalid(); reason != "" {
-		return append([]string{row.Label, reason}, make([]string, len(dayColumns)-2)...)
+		return append([]string{row.Label, reason}, make([]string, len(d.columns())-2)...)
 	}
 	total := row.Total()
 	cpu, cpuRatio := "–", "–"
@@ -82,12 +89,12 @@ func (d Day) addedCell(row DayRow) string {
 	return spread(added, "%.0f")
 }
 
-// ratioCell shows a row's ratio to HAProxy, with the range of a value's ratio in the rounds.
+// ratioCell shows a row's ratio to its base, with the range of a value's ratio in the rounds.
 func (d Day) ratioCell(row DayRow, ratio DayFigure, value func(DaySample) float64) string {
-	if row.Name == row.HAProxy {
+	if row.Name == row.Base {
 		return "1"
 	}
-	row, base, ok := d.pair(row.Name, row.HAProxy)
+	row, base, ok := d.pair(row.Name, row.Base)
 	if !ok {
 		return "–"
 	}

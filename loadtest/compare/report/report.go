@@ -24,6 +24,7 @@ type Report struct {
 	Started  time.Time `json:"started"`
 	Machine  Machine   `json:"machine"`
 	Day      *Day      `json:"day,omitempty"`
+	Whole    *Day      `json:"whole,omitempty"` // beside a proxy that does the whole job
 	Settings Settings  `json:"settings"`
 	Small    []Row     `json:"small"`   // 1 KB bodies
 	Large    []Row     `json:"large"`   // 100 KB bodies
