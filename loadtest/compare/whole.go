@@ -16,7 +16,7 @@ const wholeProgram = "nginx-whole"
 const (
 	modSecurityModule = "/usr/lib/nginx/modules/ngx_http_modsecurity_module.so"
 
-	// jemalloc replaces the C library's allocator, in which ModSecurity spends much of its time.
+	// jemalloc replaces the C library's allocator, because ModSecurity allocates much.
 	jemalloc = "libjemalloc.so.2"
 )
 
@@ -47,7 +47,7 @@ func writeWholeFiles(dir string) error {
 func wholeVersions() map[string]string {
 	found := map[string]string{"Core Rule Set": strings.TrimPrefix(lts.Version, "v")}
 	for name, pattern := range map[string]string{
-		"LuaJIT":            "libluajit2-5.1-2",
+		"LuaJIT":            "libluajit*-5.1-2",
 		"lua-nginx-module":  "libnginx-mod-http-lua",
 		"ModSecurity":       "libmodsecurity3*",
 		"ModSecurity-nginx": "libnginx-mod-http-modsecurity",

@@ -70,7 +70,7 @@ var (
 	higherLevels = regexp.MustCompile(`^TX:DETECTION_PARANOIA_LEVEL "@lt 2"`)
 
 	// idleRule matches the rules that do nothing at level 1: the skips for level 0, the sums of higher levels' scores,
-	// and rule 901181, which needs the tags to exempt attributes of XML.
+	// and rule 901181, which exempts attributes of XML by tags, and which ModSecurity 3.0.9 cannot parse.
 	idleRule = regexp.MustCompile(`^TX:\w+_PARANOIA_LEVEL "@(lt 1|ge [234])"|"id:901181,`)
 
 	ruleTag = regexp.MustCompile(`\btag:'[^']*',`)

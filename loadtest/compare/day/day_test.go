@@ -241,3 +241,19 @@ func TestOutageCountsFromTheFaultAndOnlyTenantsKnownToBeAbove(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+func TestAPartOfTheDayHasFewerTenantsWhoSendAsBefore(t *testing.T) {
+	const secs = 60
+	d := NewPart(1, 3)
+	ordinary, greedy := 0.0, 0.0
+	for _, tenant := range d.Next(secs * time.Second).Tenants {
+		if IsGreedy(tenant.Name) {
+			greedy++
+		} else {
+			ordinary++
+		}
+	}
+	near(t, "tenants", float64(len(d.ordinary)), 1000, 0)
+	near(t, "their requests a second", ordinary/secs, 600, 0.05)
+	near(t, "the greedy tenants' share", greedy/ordinary, 16.0/1800, 0.2)
+}
