@@ -186,7 +186,7 @@ site-preview: site ## Build the site, and serve it at http://127.0.0.1:4173.
 
 ## Measure
 .PHONY: compare loadtest limits storm overhead logs-size bench bench-waf pgo
-compare: build ## An ordinary day and saturation, beside HAProxy, nginx, Traefik and Caddy (about 16 minutes).
+compare: build ## An ordinary day and saturation, beside HAProxy, nginx, Traefik and Caddy (about 18 minutes).
 	$(GO) run ./loadtest/compare --sluice bin/sluice
 loadtest: bin/k6 build ## Run your k6 against the demo: added latency, exact quotas of every tier.
 	loadtest/run.sh

@@ -1,11 +1,11 @@
 // Compare measures sluice and other proxies on the same machine and prints Markdown tables: make compare.
 //
-//	go run ./loadtest/compare              all tables
-//	go run ./loadtest/compare --only day   the ordinary day
-//	go run ./loadtest/compare --only whole a third of it, beside nginx with Lua, Redis and ModSecurity
-//	go run ./loadtest/compare soak         memory and goroutines under load over time
-//	go run ./loadtest/compare idle         memory of idle connections and of WebSockets
-//	go run ./loadtest/compare outage       what clients get while Redis is down
+//	go run ./loadtest/compare                all tables
+//	go run ./loadtest/compare --only day     the ordinary day
+//	go run ./loadtest/compare --only whole   a third of it, beside nginx with Lua, Redis and ModSecurity
+//	go run ./loadtest/compare soak           memory and goroutines under load over time
+//	go run ./loadtest/compare idle           memory of idle connections and of WebSockets
+//	go run ./loadtest/compare outage         what clients get while Redis is down
 //
 // The first table is an ordinary day (day*.go). No process is pinned to a CPU. The responder is the upstream service:
 //
