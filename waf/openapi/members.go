@@ -46,8 +46,8 @@ func (v *validation) array(rules *arrayRules, list []any) bool {
 	return ok
 }
 
-// member validates an item or member of a value.
-func (v *validation) member(s *schema, value any, at any) bool {
+// member validates an item or member of a value. Its index or name is allocated only when faults are reported.
+func (v *validation) member[Place int | string](s *schema, value any, at Place) bool {
 	chain := 0
 	if _, isText := value.(texts); isText { // a list of such lists would take the same text as its item for ever
 		chain = v.textDepth

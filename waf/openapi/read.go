@@ -13,32 +13,15 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
-	"sluice/internal/jsonedit"
 	"sluice/internal/textfile"
 	"sluice/internal/yamlsize"
 )
 
 // A value is nil, a bool, a json.Number, a string, a []any or a map[string]any.
 
-// readJSON reads one value. Like common services, it also accepts a byte-order mark, and NaN and Infinity as
-// numbers.
-func readJSON(text []byte) (any, error) {
-	value, err := decodeJSON(text)
-	if err == nil {
-		return value, nil
-	}
-	if plain, _, e := transform.Bytes(unicode.BOMOverride(transform.Nop), text); e == nil {
-		if value, e := decodeJSON(quoteNumbers(plain)); e == nil {
-			return value, nil
-		}
-	}
-	return nil, err
-}
-
-func decodeJSON(text []byte) (value any, err error) {
+// decodeDocument reads the JSON of a document. Its errors are for the operator.
+func decodeDocument(text []byte) (value any, err error) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
 	if err = d.Decode(&value); err != nil {
@@ -48,32 +31,6 @@ func decodeJSON(text []byte) (value any, err error) {
 		return nil, errors.New("there is more than one value")
 	}
 	return value, nil
-}
-
-// quoteNumbers puts NaN, Infinity and -Infinity into quotes, outside of strings.
-func quoteNumbers(text []byte) []byte {
-	var out []byte
-	for len(text) > 0 {
-		n, quote := 1, ""
-		switch text[0] {
-		case '"':
-			n = jsonedit.StringEnd(text, 0)
-			if n < 0 {
-				n = len(text)
-			}
-		case 'N', 'I', '-':
-			for _, word := range []string{"NaN", "Infinity", "-Infinity"} {
-				if bytes.HasPrefix(text, []byte(word)) {
-					n, quote = len(word), `"`
-				}
-			}
-		}
-		out = append(out, quote...)
-		out = append(out, text[:n]...)
-		out = append(out, quote...)
-		text = text[n:]
-	}
-	return out
 }
 
 // read parses a document into a tree.
@@ -93,7 +50,7 @@ func read(text []byte) (map[string]any, error) {
 	var value any
 	err = errors.ErrUnsupported
 	if trimmed := bytes.TrimSpace(text); len(trimmed) > 0 && trimmed[0] == '{' {
-		value, err = decodeJSON(text)
+		value, err = decodeDocument(text)
 	}
 	if err != nil { // YAML may begin with a brace, too
 		if yamlsize.Nodes(text) > maxYAMLNodes {

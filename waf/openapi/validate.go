@@ -127,8 +127,9 @@ func (v *validation) valid(s, outer *schema, value any, chain int) bool {
 	case float64:
 		ok = s.number == nil || v.number(s.number, own)
 	case json.Number:
-		if n, isNumber := number(string(own)); isNumber && s.number != nil {
-			ok = v.number(s.number, n)
+		if s.number != nil {
+			n, isNumber := number(string(own))
+			ok = !isNumber || v.number(s.number, n)
 		}
 	case []any:
 		ok = s.array == nil || v.array(s.array, own)
