@@ -131,3 +131,37 @@ waf: {mode: block}
 		}
 	}
 }
+
+func TestACaptureOfErrorsHasTheBodiesOfAResponseThatBreaksOff(t *testing.T) {
+	const item = `{"password":"hunter2"},`
+	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		io.Copy(io.Discard, r.Body)
+		w.Header().Set("Content-Type", "application/json")
+		if r.URL.Path == "/fails" {
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+		// The long string leaves room in the line for what follows it, unless the response is only skimmed.
+		io.WriteString(w, "["+item+`"`+strings.Repeat("x", 200<<10)+`","last"]`)
+		if r.URL.Path == "/breaks" {
+			w.(http.Flusher).Flush()
+			panic(http.ErrAbortHandler)
+		}
+	}), "routes:\n  - {path: /*, service: app, auth: none}\n")
+	g.deps.Payloads.Use([]payload.Rule{{Name: "errors", Status: "5xx", Sample: 1, Until: time.Now().Add(time.Hour)}})
+	const begin = `[{"password":"[redacted:field]"},"[redacted:long]"`
+	for _, c := range []struct{ path, want string }{{"/works", ""}, {"/breaks", begin}, {"/fails", begin + `,"last"]`}} {
+		r, err := http.Post(g.server.URL+c.path, "application/json", strings.NewReader(`{"pin":"1"}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		io.Copy(io.Discard, r.Body)
+		r.Body.Close()
+		if c.want == "" {
+			continue
+		}
+		v := g.payloads.next(t)
+		if v["path"] != c.path || v["request_body"] != `{"pin":"[redacted:field]"}` || v["response_body"] != c.want {
+			t.Errorf("%s is captured as %.200v", c.path, v)
+		}
+	}
+}

@@ -99,6 +99,7 @@ func (w *Writer) Body() io.Writer {
 		to = w.compressor
 	}
 	if w.Capture != nil {
+		w.Capture.ResponseBegan(w.record.Status)
 		return captured{to, w.Capture}
 	}
 	return to

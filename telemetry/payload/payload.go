@@ -8,9 +8,9 @@
 //
 //  1. When no rule is active, a request costs one atomic load.
 //  2. Every rule expires, at most [MaxFor] after it was made, so that nobody can forget to end it.
-//  3. Only redacted bytes of a body or header are kept. Before redaction, at most one unit of a body is held
-//     (see package redact).
-//  4. Nothing here waits: a body is redacted while it passes, and the stream for the lines never waits
+//  3. Only redacted bytes of a body or header are logged. A body is gathered up to [redact.MaxGathered] bytes before
+//     its redaction, so a shorter one is only redacted if its line is written.
+//  4. Nothing here waits: a longer body is redacted while it passes, and the stream for the lines never waits
 //     either.
 package payload
 
@@ -86,7 +86,7 @@ func New(o Options) *Recorder {
 }
 
 // CaptureBytes returns about how much memory a capture holds.
-func (r *Recorder) CaptureBytes() int64 { return int64(MaxLine(r.o.MaxBody)) }
+func (r *Recorder) CaptureBytes() int64 { return int64(MaxLine(r.o.MaxBody)) + 2*redact.MaxGathered }
 
 // Use replaces the rules of the configuration.
 func (r *Recorder) Use(rules []Rule) { r.replace(&r.fileRules, rules) }
@@ -158,6 +158,7 @@ type body struct {
 	by      *redact.Redactor // of s
 	encoded string           // the Content-Encoding, when the body cannot be read because of it
 	whole   bool
+	skim    bool // no rule matches the status that was sent
 }
 
 // Request adds a piece of the request's body; h is the request's header.
@@ -165,6 +166,20 @@ func (c *Capture) Request(h http.Header, p []byte) { c.feed(&c.request, h, p) }
 
 // RequestEnded records that the request's body is complete.
 func (c *Capture) RequestEnded() { c.request.whole = true }
+
+// ResponseBegan records the status that was sent. If no rule matches it, the response is not redacted. Its beginning
+// is still held, because the final status is another if the body breaks off.
+func (c *Capture) ResponseBegan(status int) { c.response.skim = c.ruleFor(status) == nil }
+
+// ruleFor returns the first rule that matches the status, or nil.
+func (c *Capture) ruleFor(status int) *Rule {
+	for _, rule := range c.rules {
+		if segment.MatchStatus(rule.Status, status) {
+			return rule
+		}
+	}
+	return nil
+}
 
 // Response adds a piece of the response's body; h is the response's header.
 func (c *Capture) Response(h http.Header, p []byte) { c.feed(&c.response, h, p) }
@@ -184,16 +199,17 @@ func (c *Capture) feed(b *body, h http.Header, p []byte) {
 		b.by = c.r.o.Redact.Current()
 		b.s = b.by.Stream(kind, c.r.o.MaxBody)
 	}
+	if b.skim {
+		b.s.Skim(p)
+		return
+	}
 	b.s.Write(p) // it never fails
 }
 
 // End writes the line if a rule matches the status. The capture must not be used afterwards.
 func (c *Capture) End(rec *telemetry.Record, query string, request, response http.Header) {
-	for _, rule := range c.rules {
-		if segment.MatchStatus(rule.Status, rec.Status) {
-			c.r.o.Writer.Write(c.line(rule.Name, rec, query, request, response))
-			break
-		}
+	if rule := c.ruleFor(rec.Status); rule != nil {
+		c.r.o.Writer.Write(c.line(rule.Name, rec, query, request, response))
 	}
 	for _, b := range [...]*body{&c.request, &c.response} {
 		if b.s != nil {

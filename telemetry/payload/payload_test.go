@@ -176,3 +176,37 @@ func TestABodyThatBeganUnderOtherRulesIsLeftOut(t *testing.T) {
 		t.Errorf("got %s, want a cut body and no finding", got)
 	}
 }
+
+// A response whose body breaks off ends with another status than it began with.
+func TestAResponseThatFailsLaterHasItsBeginning(t *testing.T) {
+	const item = `{"password":"hunter2"},`
+	for _, c := range []struct{ sent, items, wantItems int }{
+		{200, 10, 10},
+		{200, 5000, 32 << 10 / len(item)},
+		{502, 5000, 5000},
+	} {
+		var l lines
+		r := newRecorder(&l, 1<<20)
+		r.Use([]Rule{{Name: "errors", Status: "5xx", Sample: 1, Until: time.Now().Add(time.Hour)}})
+		capture := r.Begin("", "", time.Now())
+		h := http.Header{"Content-Type": {"application/json"}}
+		capture.ResponseBegan(c.sent)
+		capture.Response(h, []byte("["))
+		for range c.items {
+			capture.Response(h, []byte(item))
+		}
+		capture.End(record(502), "", nil, h)
+		var got struct {
+			Body  string `json:"response_body"`
+			Bytes int    `json:"response_bytes"`
+			Cut   bool   `json:"response_cut"`
+		}
+		if err := json.Unmarshal(l[0], &got); err != nil {
+			t.Fatal(err)
+		}
+		items := strings.Count(got.Body, `{"password":"[redacted:field]"}`)
+		if items != c.wantItems || got.Bytes != 1+c.items*len(item) || got.Cut != (c.wantItems < c.items) {
+			t.Errorf("%+v: %d items, %d bytes, cut: %v", c, items, got.Bytes, got.Cut)
+		}
+	}
+}

@@ -110,7 +110,7 @@ func FuzzBodies(f *testing.F) {
 		s := r.Stream(k, 1<<30)
 		for rest := body; rest != ""; {
 			n := min(int(piece)+1, len(rest))
-			s.Write([]byte(rest[:n]))
+			s.writeNow([]byte(rest[:n]))
 			rest = rest[n:]
 		}
 		got, size, _ := s.Finish(true)

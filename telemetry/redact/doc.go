@@ -18,8 +18,8 @@
 //  2. A malformed or incomplete document is redacted as text. A value that is cut in the middle is removed as
 //     a whole, because half a secret has no valid check digits.
 //  3. JSON stays JSON: a redacted value is replaced by a string.
-//  4. A unit (a string, a form field, a line) of more than maxUnit bytes is removed as a whole. That bounds
-//     memory, and what cannot be checked is not shown.
+//  4. A unit (a string, a form field, a line) that is still incomplete after more than maxUnit bytes is removed as a
+//     whole. That bounds memory, and what cannot be checked is not shown.
 //  5. In steady state nothing is allocated, except for matches of the operator's patterns and for JSON within
 //     JSON strings.
 //

@@ -122,7 +122,7 @@ func TestOddEncodingsHideNoSecret(t *testing.T) {
 		for _, size := range []int{len(c.body), 1, 7} {
 			st := r.Stream(c.kind, 1<<20)
 			for piece := range slices.Chunk([]byte(c.body), size) {
-				st.Write(piece)
+				st.writeNow(piece)
 			}
 			got, _, _ := st.Finish(true)
 			for _, part := range []string{"person", "feather", "1486", base64Of(s), base64Of(mail)} {

@@ -28,7 +28,7 @@ type jsonState struct {
 func (s *Stream) stepJSON(dst, src []byte, final bool) ([]byte, int) {
 	j := &s.json
 	i := 0
-	for i < len(src) {
+	for i < len(src) && len(dst) < s.limit {
 		switch c := src[i]; c {
 		case ' ', '\t', '\n', '\r', ':':
 		case '{', '[':

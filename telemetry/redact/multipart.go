@@ -41,7 +41,8 @@ func (m *multipart) reset() {
 func (s *Stream) stepMultipart(dst, src []byte, final bool) ([]byte, int) {
 	done := 0
 	for line := range bytes.Lines(src) {
-		if !final && line[len(line)-1] != '\n' {
+		incomplete := !final && line[len(line)-1] != '\n'
+		if incomplete || len(dst) >= s.limit {
 			break
 		}
 		dst = s.partLine(dst, line)
@@ -77,24 +78,40 @@ func (s *Stream) partLine(dst, line []byte) []byte {
 		m.kind == partName && !couldBePerson(text):
 		if m.part == nil {
 			m.part = s.r.stream(m.media)
-			m.part.limit = 1 << 62
+			m.part.limit = s.limit
 		}
 		m.part.Write(line) // it never fails
-		dst = append(dst, m.part.out...)
-		m.part.out = m.part.out[:0]
-		return dst
+		return s.drainPart(dst)
 	case len(text) == 0:
 		return append(dst, line...)
 	case m.marked:
 		return dst
 	}
 	m.marked = true
+	dst = s.flushPart(dst)
 	if m.kind == partBinary {
 		dst = append(dst, "[binary]"...)
 	} else {
 		dst = s.r.markField(dst, text)
 	}
 	return append(dst, line[len(text):]...)
+}
+
+// drainPart appends the output of the current part so far.
+func (s *Stream) drainPart(dst []byte) []byte {
+	p := s.parts.part
+	dst = append(dst, p.out...)
+	p.out = p.out[:0]
+	return dst
+}
+
+// flushPart appends the complete units that the current part has gathered, if there is such a part.
+func (s *Stream) flushPart(dst []byte) []byte {
+	if s.parts.part == nil {
+		return dst
+	}
+	s.parts.part.advance(nil)
+	return s.drainPart(dst)
 }
 
 // endPart appends the rest of a part.

@@ -250,7 +250,7 @@ func TestPiecesMakeNoDifference(t *testing.T) {
 			s := r.Stream(kind, 1<<20)
 			for rest := body; rest != ""; {
 				n := min(size, len(rest))
-				s.Write([]byte(rest[:n]))
+				s.writeNow([]byte(rest[:n]))
 				rest = rest[n:]
 			}
 			got, n, all := s.Finish(true)

@@ -2,13 +2,17 @@ package redact
 
 import (
 	"bytes"
+	"math"
 	"mime"
 	"strings"
 	"sync"
 )
 
-// maxUnit is the longest string, field or line that is checked, in bytes. A longer one is removed as a whole.
+// maxUnit is the longest string, field or line that is always checked, in bytes. A longer one may be removed whole.
 const maxUnit = 16 << 10
+
+// MaxGathered is how many bytes of a body a stream gathers before it redacts them.
+const MaxGathered = 2 * maxUnit
 
 var decoders = sync.Pool{New: func() any { return new(decoder) }}
 
@@ -28,14 +32,16 @@ const (
 type Stream struct {
 	r       *Redactor
 	form    form
-	pending []byte // the beginning of an incomplete unit
+	pending []byte // not redacted yet: the beginning of an incomplete unit, and the pieces gathered since
 	out     []byte
 	limit   int
 	size    int64
 	cut     bool // limit was reached
+	skimmed bool // Skim has left out a part of the body
 	skip    bool // within a unit that is too long
 	slash   bool // a backslash ended the last piece, within skip
 	started bool // something other than blanks has come
+	text    passage
 	json    jsonState
 	xml     xmlState
 	parts   multipart
@@ -58,7 +64,7 @@ func (r *Redactor) Stream(contentType string, limit int) *Stream {
 
 func (r *Redactor) stream(f form) *Stream {
 	s := r.streams.Get().(*Stream)
-	s.form, s.limit = f, maxUnit
+	s.form, s.limit = f, math.MaxInt
 	return s
 }
 
@@ -85,24 +91,52 @@ func formOf(contentType string) form {
 }
 
 // Write adds a piece of the body. It never fails.
+//
+// Small pieces are gathered, so a short body costs no redaction unless Finish is called, and a long unit is not read
+// again for each of its pieces.
 func (s *Stream) Write(p []byte) (int, error) {
+	switch {
+	case !s.admit(p):
+	case len(s.pending)+len(p) <= MaxGathered:
+		s.pending = append(s.pending, p...)
+	default:
+		s.advance(p)
+	}
+	return len(p), nil
+}
+
+// Skim is Write for a body that will probably not be needed. It redacts nothing, and the result ends with the bytes
+// that can be gathered.
+func (s *Stream) Skim(p []byte) {
+	if !s.admit(p) {
+		return
+	}
+	n := min(len(p), MaxGathered-len(s.pending))
+	s.pending = append(s.pending, p[:n]...)
+	s.skimmed = n < len(p)
+}
+
+// admit counts a piece, and reports whether it can add to the result.
+func (s *Stream) admit(p []byte) bool {
 	s.size += int64(len(p))
 	if s.form != formMultipart && bytes.IndexByte(p, 0) >= 0 {
 		s.form = formBinary // UTF-16 or binary data
 		s.pending = s.pending[:0]
 		s.out = s.out[:0]
 	}
-	if s.cut || s.form == formBinary {
-		return len(p), nil
-	}
+	return !s.cut && !s.skimmed && s.form != formBinary
+}
+
+// advance redacts the complete units of the pending bytes and p, and leaves the rest pending.
+func (s *Stream) advance(p []byte) {
 	src := p
 	if len(s.pending) > 0 {
 		s.pending = append(s.pending, p...)
 		src = s.pending
 	}
-	s.pending = append(s.pending[:0], src[s.step(src, false):]...)
+	done := s.step(src, false)
+	s.pending = append(s.pending[:0], src[done:]...)
 	s.enforceLimit()
-	return len(p), nil
 }
 
 func (s *Stream) enforceLimit() {
@@ -113,7 +147,8 @@ func (s *Stream) enforceLimit() {
 	}
 }
 
-// step redacts the complete units of src and returns their length.
+// step redacts the complete units of src and returns their length. Once the output has reached the limit, it discards
+// the rest unread. The input is never cut for that, so a secret that crosses the limit is still seen as a whole.
 func (s *Stream) step(src []byte, final bool) int {
 	done := 0
 	if !s.started {
@@ -127,7 +162,7 @@ func (s *Stream) step(src []byte, final bool) int {
 			n, ended := s.skipUnit(src[done:])
 			done += n
 			if !ended {
-				return len(src)
+				return done
 			}
 			s.skip = false
 		}
@@ -146,6 +181,9 @@ func (s *Stream) step(src []byte, final bool) int {
 			s.out, n = s.stepText(s.out, src[done:], final)
 		}
 		done += n
+		if len(s.out) >= s.limit {
+			return len(src)
+		}
 		if s.form != was {
 			continue
 		}
@@ -154,8 +192,11 @@ func (s *Stream) step(src []byte, final bool) int {
 		}
 		s.out = s.tooLong(s.out)
 		s.skip, s.slash = true, false
-		if s.form == formJSON {
+		switch s.form {
+		case formJSON:
 			done++ // the opening quote
+		case formXML:
+			done += s.beginLongXML(src[done:])
 		}
 	}
 }
@@ -190,7 +231,7 @@ func (s *Stream) tooLong(dst []byte) []byte {
 		s.json.key = false
 		return s.r.quotedMark(dst, Long)
 	}
-	return s.r.mark(dst, Long, nil)
+	return s.r.mark(s.flushPart(dst), Long, nil)
 }
 
 // skipUnit returns how much of src belongs to a unit that is too long, and whether the unit ends in src.
@@ -211,7 +252,7 @@ func (s *Stream) skipUnit(src []byte) (n int, ended bool) {
 	case formQuery:
 		n = bytes.IndexByte(src, '&')
 	case formXML:
-		n = bytes.IndexByte(src, '<')
+		return s.xml.skipLong(src)
 	default:
 		n = bytes.IndexByte(src, '\n')
 	}
@@ -223,7 +264,7 @@ func (s *Stream) skipUnit(src []byte) (n int, ended bool) {
 
 func (s *Stream) stepQuery(dst, src []byte, final bool) ([]byte, int) {
 	done := 0
-	for {
+	for len(dst) < s.limit {
 		end := bytes.IndexByte(src[done:], '&')
 		if end < 0 {
 			if final {
@@ -235,9 +276,10 @@ func (s *Stream) stepQuery(dst, src []byte, final bool) ([]byte, int) {
 		dst = append(dst, '&')
 		done += end + 1
 	}
+	return dst, done
 }
 
-// stepText redacts complete lines. The lines of a private key stay together.
+// stepText redacts complete lines. The lines of a private key or of a quoted secret stay together.
 func (s *Stream) stepText(dst, src []byte, final bool) ([]byte, int) {
 	end := len(src)
 	if !final {
@@ -248,20 +290,29 @@ func (s *Stream) stepText(dst, src []byte, final bool) ([]byte, int) {
 			end = min(end, bytes.LastIndexByte(src[:k], '\n')+1)
 		}
 	}
-	return s.r.text(dst, src[:end], s.r.on), end
+	s.text = passage{limit: s.limit, continues: !final, hasErrors: s.text.hasErrors}
+	dst = s.r.custom(dst, src[:end], s.r.on, s.r.patterns, &s.text)
+	return dst, end - s.text.unread
 }
 
 // Finish returns the redacted body, which is valid until Release, the size of the original body, and whether
 // the result covers all of it. whole means that the body was complete. Otherwise its last, incomplete unit is
 // left out, because half a secret is not recognised.
 func (s *Stream) Finish(whole bool) (body []byte, size int64, all bool) {
+	whole = whole && !s.skimmed
+	if !whole && len(s.pending) > 0 {
+		s.advance(nil)
+	}
+	if !whole && !s.cut {
+		s.out = s.flushPart(s.out)
+	}
 	if !s.cut && s.form != formBinary {
 		if whole {
 			n := s.step(s.pending, true)
-			if n < len(s.pending) { // the rest was found to be text
+			if n < len(s.pending) && !s.skip { // the rest was found to be text
 				s.out = s.r.text(s.out, s.pending[n:], s.r.on)
 			}
-		} else if len(s.pending) > 0 || s.skip {
+		} else if len(s.pending) > 0 || s.skip || s.skimmed {
 			s.cut = true
 		}
 		s.pending = s.pending[:0]

@@ -3,6 +3,7 @@ package redact
 import (
 	"bytes"
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 	"unsafe"
@@ -92,43 +93,62 @@ func (r *Redactor) secretKinds() kinds {
 
 // text appends src redacted by the detectors in on and the operator's patterns.
 func (r *Redactor) text(dst, src []byte, on kinds) []byte {
-	return r.custom(dst, src, on, r.patterns)
+	return r.custom(dst, src, on, r.patterns, wholeText())
 }
+
+// passage describes a text that may be only some lines of a body.
+type passage struct {
+	limit     int  // the redaction may stop once dst has this many bytes
+	continues bool // the text ends with a line break, and more lines follow
+	unread    int  // result: the bytes at the end that are left for later, because their quoted value is still open
+	hasErrors bool // the body, so far, lists validation errors
+}
+
+func wholeText() *passage { return &passage{limit: math.MaxInt} }
 
 // custom replaces the matches of the first pattern, and redacts the text between them with the other
 // patterns.
-func (r *Redactor) custom(dst, src []byte, on kinds, ps []pattern) []byte {
+func (r *Redactor) custom(dst, src []byte, on kinds, ps []pattern, p *passage) []byte {
 	if len(ps) == 0 {
-		return r.scan(dst, src, on)
+		return r.scan(dst, src, on, p)
 	}
-	for {
+	continues := p.continues
+	for len(dst) < p.limit {
 		at := ps[0].re.FindIndex(src)
 		if at == nil || at[1] == at[0] {
-			return r.custom(dst, src, on, ps[1:])
+			p.continues = continues
+			return r.custom(dst, src, on, ps[1:], p)
 		}
-		dst = r.custom(dst, src[:at[0]], on, ps[1:])
+		p.continues = false
+		dst = r.custom(dst, src[:at[0]], on, ps[1:], p)
 		dst = r.mark(dst, Custom, src[at[0]:at[1]])
 		src = src[at[1]:]
 	}
+	return dst
 }
 
 // scan runs the detectors at each position where a match may begin.
-func (r *Redactor) scan(dst, src []byte, on kinds) []byte {
-	copied := 0
-	var known scanCache
-	for i := 0; i < len(src); {
+func (r *Redactor) scan(dst, src []byte, on kinds, p *passage) []byte {
+	copied, i := 0, 0
+	known := scanCache{hasErrors: p.hasErrors}
+	for i < len(src) && len(dst)+i-copied < p.limit {
 		if class[src[i]]&cStart == 0 {
 			i++
 			continue
 		}
 		m := r.at(src, i, on, &known)
+		if p.continues && m.kind == Field && m.end == len(src) {
+			p.unread = len(src) - i
+			break
+		}
 		if m.end > m.from {
 			dst = r.mark(append(dst, src[copied:m.from]...), m.kind, src[m.from:m.end])
 			copied = m.end
 		}
 		i = max(m.end, i+1)
 	}
-	return append(dst, src[copied:]...)
+	p.hasErrors = known.hasErrors
+	return append(dst, src[copied:i]...)
 }
 
 // scanCache holds results about the text after the current position, which many positions share. Without it,

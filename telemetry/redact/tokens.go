@@ -100,12 +100,18 @@ func key(src []byte, i, word, token int) match {
 		}
 	}
 	const pem = "PRIVATE KEY-----"
-	if src[i] == 'P' && bytes.HasPrefix(src[i:], []byte(pem)) {
+	if src[i] == 'P' && bytes.HasPrefix(src[i:], []byte(pem)) && !endsPEM(src[:i]) {
 		from := i + len(pem)
 		content, _, _ := bytes.Cut(src[from:], []byte("-----"))
 		return match{Key, from, from + len(content)}
 	}
 	return match{}
+}
+
+// endsPEM reports whether the label after this text belongs to the last line of a key, which no secret follows.
+func endsPEM(before []byte) bool {
+	const longest = len("-----END ENCRYPTED ")
+	return bytes.Contains(before[max(0, len(before)-longest):], []byte("-----END "))
 }
 
 // credential finds the credential after the scheme that ends at word.

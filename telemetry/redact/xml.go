@@ -3,6 +3,7 @@ package redact
 import (
 	"bytes"
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -15,12 +16,13 @@ type xmlState struct {
 	verdict verdict       // for the next text
 	named   bool          // the next text is the name of the value after it
 	pair    verdict       // for the text after such a name
+	longEnd []byte        // ends the comment or CDATA section that is too long; nil: the next tag ends the unit
 }
 
 // stepXML redacts complete tags and the complete texts between them.
 func (s *Stream) stepXML(dst, src []byte, final bool) ([]byte, int) {
 	i := 0
-	for i < len(src) {
+	for i < len(src) && len(dst) < s.limit {
 		var end int
 		if src[i] == '<' {
 			end = tagEnd(src[i:])
@@ -73,6 +75,34 @@ func tagEnd(src []byte) int {
 		}
 	}
 	return -1
+}
+
+// beginLongXML prepares to skip the unit that src begins with, and returns how many of its bytes it has read.
+func (s *Stream) beginLongXML(src []byte) int {
+	s.xml.longEnd = nil
+	switch {
+	case bytes.HasPrefix(src, cdata):
+		s.xml.longEnd = cdataEnd
+	case bytes.HasPrefix(src, comment):
+		s.xml.longEnd = commentEnd
+	case src[0] == '<':
+		// The tag is not shown, but its name may say that the element's content is secret.
+		s.tag(nil, slices.Concat(src[:maxUnit], []byte(" >")))
+	}
+	return 1
+}
+
+// skipLong is [Stream.skipUnit] for XML.
+func (x *xmlState) skipLong(src []byte) (n int, ended bool) {
+	if x.longEnd == nil {
+		text, _, ended := bytes.Cut(src, []byte("<"))
+		return len(text), ended
+	}
+	content, _, ended := bytes.Cut(src, x.longEnd)
+	if ended {
+		return len(content) + len(x.longEnd), true
+	}
+	return max(0, len(src)-len(x.longEnd)+1), false // the last bytes may begin the end
 }
 
 // tag appends a tag. Its attributes are redacted by their names.
