@@ -39,7 +39,9 @@ func textField(name, value string) string { return name + ": " + value + "\n" }
 const partHead = "--xYzZy\r\nContent-Disposition: form-data; name=%q\r\n\r\n"
 
 var layouts = []layout{
-	{media: "application/json", begin: "[", end: "{}]", field: func(n, v string) string { return jsonField(n, v) + "," }},
+	{media: "application/json", begin: "[", end: "{}]", field: func(n, v string) string {
+		return jsonField(n, v) + ","
+	}},
 	{media: "application/json", begin: "[", end: `""]`, field: func(n, v string) string {
 		return quoteJSON(jsonField(n, v)) + ","
 	}},
@@ -127,7 +129,7 @@ func (b plantedBody) leak(output string) string {
 	return ""
 }
 
-// Invariants 1 and 2: no edge shows a part of a secret, be it that of a piece, of the limit or of a body that broke off.
+// Invariants 1 and 2: no edge shows a part of a secret, be it that of a piece, the limit or a broken body.
 func TestNoEdgeShowsASecret(t *testing.T) {
 	redactors := []*Redactor{
 		mustNew(t, Options{}), mustNew(t, Options{Mode: Drop}),
@@ -158,11 +160,13 @@ func TestNoEdgeShowsASecret(t *testing.T) {
 		for _, write := range []func(*Stream, []byte){gather, (*Stream).writeNow} {
 			full, all := through(write, 1<<30, len(body.text))
 			if !all || (body.longs == 0 && len(full) < len(body.text)/2) {
-				t.Fatalf("seed %d, %s: %d of %d bytes are left, complete: %v", seed, l.media, len(full), len(body.text), all)
+				t.Fatalf("seed %d, %s: %d of %d bytes are left, complete: %v",
+					seed, l.media, len(full), len(body.text), all)
 			}
 			limit := 1 + c.IntN(len(full))
 			if got, all := through(write, limit, len(body.text)); got != full[:limit] || all {
-				t.Fatalf("seed %d, %s: the limit %d does more than cut the output, complete: %v", seed, l.media, limit, all)
+				t.Fatalf("seed %d, %s: the limit %d does more than cut the output, complete: %v",
+					seed, l.media, limit, all)
 			}
 			through(write, 1<<30, c.IntN(len(body.text)))
 		}
@@ -201,7 +205,8 @@ func TestALongUnitOfXMLIsRemovedAsAWhole(t *testing.T) {
 			}
 			got, _, all := s.Finish(true)
 			text := string(got)
-			if !all || contains(text, "hidden") || strings.Count(text, ":long]") != 1 || !contains(text, "<b>after</b>") {
+			marks := strings.Count(text, ":long]")
+			if !all || contains(text, "hidden") || marks != 1 || !contains(text, "<b>after</b>") {
 				t.Errorf("%.20s in pieces of %d: %.200s", unit, piece, text)
 			}
 			s.Release()

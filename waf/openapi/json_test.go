@@ -50,8 +50,9 @@ func TestJSONIsReadAsTheStandardDecoderReadsIt(t *testing.T) {
 		check(strings.Repeat(`{"a":`, depth) + "1" + strings.Repeat("}", depth))
 	}
 	tokens := []string{
-		"{", "}", "[", "]", ",", ":", " ", "\n", `"`, `\`, `"a"`, `"a":`, `""`, "1", "-", "0", ".5", "e9", "true", "nul",
-		"null", "NaN", "\ufeff", "\x00", "\xff", "\xe2\x82", "\xed\xa0\x80", `\ud83d`, `\ude00`, `\u0061`, `\u12`, `\n`, "é",
+		"{", "}", "[", "]", ",", ":", " ", "\n", `"`, `\`, `"a"`, `"a":`, `""`, "1", "-", "0", ".5", "e9",
+		"true", "nul", "null", "NaN", "\ufeff", "\x00", "\xff", "\xe2\x82", "\xed\xa0\x80",
+		`\ud83d`, `\ude00`, `\u0061`, `\u12`, `\n`, "é",
 	}
 	for _, a := range tokens {
 		for _, b := range tokens {
@@ -62,7 +63,8 @@ func TestJSONIsReadAsTheStandardDecoderReadsIt(t *testing.T) {
 			}
 		}
 	}
-	const sample = `{"a":{"x":1},"a":{"y":[]}, "\u0062" : [1e999,-0.50,true,false,null,{}],"c\\":"é\ud800\n` + "\xff\"} "
+	const sample = `{"a":{"x":1},"a":{"y":[]}, "\u0062" : [1e999,-0.50,true,false,null,{}],` +
+		`"c\\":"é\ud800\n` + "\xff\"} "
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 20_000 {
 		text := []byte(sample)
