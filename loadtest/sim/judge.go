@@ -80,9 +80,13 @@ func (s *Simulation) excessInFault(faults []loggedFault, limit int64, window tim
 			excess += limit
 		}
 	}
-	// The authority changes when a fault begins and when it ends. In an overload, it may be silent at any time.
+	// The authority changes when a fault begins, when it ends, and when a node stops in between. In an overload, it may
+	// be silent at any time.
 	recent := func(atNS int64) bool { return atNS <= s.now && time.Duration(s.now-atNS) < shortWindow+window }
-	unsettles := func(f loggedFault) bool { return recent(f.beganNS) || recent(f.endsNS) }
+	unsettles := func(f loggedFault) bool {
+		stopsDuring := f.beganNS <= s.lastStopNS && s.lastStopNS < f.endsNS
+		return recent(f.beganNS) || recent(f.endsNS) || (stopsDuring && recent(s.lastStopNS))
+	}
 	if window < shortWindow && !s.Alone && (s.overload.endsNS > s.now || slices.ContainsFunc(faults, unsettles)) {
 		excess += int64(s.mostRunning) * limit
 	}

@@ -12,6 +12,7 @@ func (n *node) leave() {
 		return
 	}
 	n.ready, n.leaving = false, true
+	n.w.lastStopNS = n.w.now
 	n.node.Depart(n.clock())
 	n.flush()
 	n.awaitFlush(n.name, n.w.now)

@@ -41,6 +41,7 @@ type Simulation struct {
 	overload    loggedFault // the last one
 	mostRunning int         // nodes at one time
 	destroyedNS int64       // when data was last destroyed
+	lastStopNS  int64       // when a node last began to stop in order
 }
 
 // node is one gateway.
