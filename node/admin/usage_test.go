@@ -56,8 +56,8 @@ func TestAQuotaIsBrokenDownByTheLogsOfAllNodes(t *testing.T) {
 	if text := fmt.Sprint(got.Parts); text != want || !slices.Equal(got.Missing, []string{"gone"}) {
 		t.Errorf("parts %s, missing %v; want %s", text, got.Missing, want)
 	}
-	if got.Items[0].Tier != "premium" {
-		t.Errorf("tier %q, want that of the tenant's last token", got.Items[0].Tier)
+	if got.Items[0].Tier == "premium" {
+		t.Error("the tier is that of a line in the log, want the one that the gateway applies")
 	}
 	w = ask(t, s, http.MethodGet, "/api/v1/tenants/acme/usage?by=colour", "Bearer oidc-viewer")
 	if w.Code != http.StatusUnprocessableEntity {

@@ -16,7 +16,7 @@ import (
 type logFields struct {
 	status                                                 int
 	client, path, agent, tenant, route, subject, key, node []byte
-	origin, rule, waf, limit, cause, tier, result, cost    []byte
+	origin, rule, waf, limit, cause, result, cost          []byte
 	limitKey, ending, operation                            []byte
 }
 
@@ -57,8 +57,6 @@ func readFields(line []byte) (f logFields) {
 			f.limitKey = value
 		case "error":
 			f.cause = value
-		case "tier":
-			f.tier = value
 		case "limit_result":
 			f.result = value
 		case "cost":
@@ -186,6 +184,3 @@ func (f *logFields) rejectedBy() []byte {
 	}
 	return append([]byte(part), limit...)
 }
-
-// TierIn returns the tier in a line of the access log.
-func TierIn(line []byte) string { return unquoted(readFields(line).tier) }

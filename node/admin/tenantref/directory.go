@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/url"
 	"slices"
-	"time"
 
 	"sluice/node/admin/api"
 	"sluice/node/admin/logapi"
@@ -79,27 +77,8 @@ func (r *Resolver) WhyNoTenant(c *api.Call, id string) string {
 	return fmt.Sprintf("No known tenant has the id %q.", id)
 }
 
-// tierWait limits the search for a tenant's tier in the logs, and tierSince the age of what it finds.
-const (
-	tierWait  = time.Second
-	tierSince = "7d"
-)
-
-// TierOf returns the tier that a tenant's credentials name, or "". It tries the tier that the nodes have on record,
-// then the query parameter "tier", and then the tenant's last token in the access logs. The two fallbacks are for
-// tokens that only earlier versions have seen. A tier that an operator has set overrides the result.
+// TierOf returns the tier in a tenant's newest token, or else the query parameter "tier", or "". A tier that an
+// operator has set overrides the result.
 func (r *Resolver) TierOf(c *api.Call, tenant string) string {
-	if tier := cmp.Or(r.Directory.Facts(tenant, "").TokenTier, c.Query("tier")); tier != "" {
-		return tier
-	}
-	ctx, cancel := context.WithTimeout(c.R.Context(), tierWait)
-	defer cancel()
-	q := logapi.Query{Log: "access", Conditions: url.Values{
-		"tenant": {tenant}, "since": {tierSince}, "grep": {`"tier":".*"auth":"(jwt|session)"`}, "limit": {"1"},
-	}}
-	page, _ := logapi.SearchNodes(ctx, r.LogNodes(), q, 1, "") // a partial result is good enough
-	if page == nil || len(page.Items) == 0 {
-		return ""
-	}
-	return logapi.TierIn(page.Items[0])
+	return cmp.Or(r.Directory.Facts(tenant, "").TokenTier, c.Query("tier"))
 }
