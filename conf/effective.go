@@ -20,6 +20,7 @@ import (
 	"sluice/internal/must"
 	"sluice/internal/placeholder"
 	"sluice/internal/weburl"
+	"sluice/internal/yamltext"
 )
 
 // Effective returns d as YAML. Every default is filled in and marked, and every secret is redacted. Except for
@@ -41,9 +42,7 @@ func Part(v any) *yaml.Node { return encoder{sparse: true}.value(reflect.ValueOf
 
 func marshal(n *yaml.Node) ([]byte, error) {
 	var b bytes.Buffer
-	enc := yaml.NewEncoder(&b)
-	enc.SetIndent(2)
-	if err := cmp.Or(enc.Encode(n), enc.Close()); err != nil {
+	if err := yamltext.Write(&b, n); err != nil {
 		return nil, fmt.Errorf("encode configuration: %w", err)
 	}
 	return b.Bytes(), nil

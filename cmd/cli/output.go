@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -9,12 +8,11 @@ import (
 	"strings"
 	"text/tabwriter"
 	"unicode"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
-	"go.yaml.in/yaml/v3"
 
 	"sluice/internal/must"
+	"sluice/internal/yamltext"
 )
 
 // Output is the flag -o, the format of a command's output: table, json or yaml.
@@ -106,35 +104,5 @@ func printYAML(w io.Writer, v any) error {
 	if err != nil {
 		return err
 	}
-	var node yaml.Node
-	if err := yaml.Unmarshal(escapeUnprintable(text), &node); err != nil { // JSON is YAML
-		return err
-	}
-	plainStyle(&node)
-	enc := yaml.NewEncoder(w)
-	enc.SetIndent(2)
-	return cmp.Or(enc.Encode(&node), enc.Close())
-}
-
-// escapeUnprintable writes characters that JSON allows in strings and YAML does not (YAML 1.2 §5.1) as JSON
-// escapes, so that every stored text can be printed.
-func escapeUnprintable(text []byte) []byte {
-	out := make([]byte, 0, len(text))
-	for _, r := range string(text) {
-		control := r >= 0x7f && r < 0xa0
-		if control || r == 0xfeff || r == 0xfffe || r == 0xffff {
-			out = fmt.Appendf(out, `\u%04x`, r)
-		} else {
-			out = utf8.AppendRune(out, r)
-		}
-	}
-	return out
-}
-
-// plainStyle removes JSON's braces and quotes where YAML needs none.
-func plainStyle(n *yaml.Node) {
-	n.Style = 0
-	for _, child := range n.Content {
-		plainStyle(child)
-	}
+	return yamltext.WriteJSON(w, text)
 }

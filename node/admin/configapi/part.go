@@ -2,12 +2,12 @@ package configapi
 
 import (
 	"bytes"
-	"errors"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"sluice/internal/yamltext"
 	"sluice/node/admin/api"
 )
 
@@ -36,9 +36,7 @@ func configPart(effective []byte, part string) ([]byte, error) {
 	}
 	dropDefaults(found[1])
 	var b bytes.Buffer
-	enc := yaml.NewEncoder(&b)
-	enc.SetIndent(2)
-	err := errors.Join(enc.Encode(&yaml.Node{Kind: yaml.MappingNode, Content: found}), enc.Close())
+	err := yamltext.Write(&b, &yaml.Node{Kind: yaml.MappingNode, Content: found})
 	return b.Bytes(), err
 }
 
