@@ -105,15 +105,22 @@ func importCommand(
 }
 
 // printOpenPaths shows what strangers can reach. Only the operator knows whether they could before.
-func printOpenPaths(out io.Writer, paths []draft.OpenPath) {
-	if len(paths) == 0 {
+func printOpenPaths(out io.Writer, sets []draft.OpenHosts) {
+	if len(sets) == 0 {
 		fmt.Fprintln(out, "\nThe result serves no host and path without a credential.")
 		return
 	}
 	fmt.Fprintln(out, "\nThe result serves these hosts and paths without a credential, on every listener.")
 	fmt.Fprintln(out, "Compare them with what was public before, because the files do not show who could reach a port:")
-	for _, p := range paths {
-		fmt.Fprintf(out, "  %s\n", visibleLine(p.Host+" "+p.Path+" ("+p.Detail+")"))
+	for _, set := range sets {
+		lead := set.Hosts[0] + " "
+		if len(set.Hosts) > 1 {
+			fmt.Fprintf(out, "  %s:\n", visibleLine(strings.Join(set.Hosts, ", ")))
+			lead = "  "
+		}
+		for _, p := range set.Paths {
+			fmt.Fprintf(out, "  %s\n", visibleLine(lead+p.Path+" ("+p.Detail+")"))
+		}
 	}
 }
 

@@ -35,8 +35,7 @@ func TestEveryImportPrintsWhatItServesWithoutACredential(t *testing.T) {
 		"kong": {`{_format_version: "3.0", services: [{name: app, url: "http://app", routes: [
 			{paths: [/a/], hosts: [b.test, a.test], methods: [POST], headers: {x-key: [do-not-print]}},
 			{paths: [/b/], plugins: [{name: key-auth}]}]}]}`,
-			"  a.test /a/* (service app; only POST; only with x-key)\n" +
-				"  b.test /a/* (service app; only POST; only with x-key)\n"},
+			"  a.test, b.test:\n    /a/* (service app; only POST; only with x-key)\n"},
 		"ingress": {"kind: Ingress\nmetadata: {name: a}\nspec: {tls: [{hosts: [a.test], secretName: s}], " +
 			"rules: [{host: a.test, http: {paths: [{path: /a, pathType: Exact, " +
 			"backend: {service: {name: app, port: {number: 80}}}}]}}]}",

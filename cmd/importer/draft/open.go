@@ -2,6 +2,7 @@ package draft
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -9,33 +10,70 @@ import (
 	"sluice/conf"
 )
 
-// OpenPath is a host and a path that the result serves without a credential. Its texts come from the source, and may
-// have any characters.
+// OpenHosts are hosts and the paths that the result serves for each of them without a credential. Their texts come from
+// the source, and may have any characters.
+type OpenHosts struct {
+	Hosts []string // sorted; * for any
+	Paths []OpenPath
+}
+
+// OpenPath is a path of [OpenHosts].
 type OpenPath struct {
-	Host   string // * for any
 	Path   string
 	Detail string // who responds, and to which of the requests
 }
 
-// OpenPaths returns what the text of the draft serves without a credential, sorted by host and path. It is valid after
-// [Draft.Text], which may leave out and close routes.
-func (d *Draft) OpenPaths() (list []OpenPath) {
+// OpenPaths returns what the text of the draft serves without a credential, with each set of hosts once, sorted by
+// hosts and path. It is valid after [Draft.Text], which may leave out and close routes.
+func (d *Draft) OpenPaths() (list []OpenHosts) {
+	places := map[string]int{} // in the list, by the hosts that routes name
 	for _, e := range d.Routes {
 		if !e.inForce() || !servesStrangers(&e.Value) {
 			continue
 		}
 		detail := strings.Join(append([]string{responder(&e.Value)}, restrictions(&e.Value)...), "; ")
-		for _, host := range conf.OrAny(e.Value.Hosts) {
-			list = append(list, OpenPath{Host: cmp.Or(host, "*"), Path: e.Value.Path, Detail: detail})
-			for _, name := range d.Implied[host] {
-				list = append(list, OpenPath{Host: name, Path: e.Value.Path, Detail: detail})
+		for _, hosts := range d.hostSets(&e.Value) {
+			key := fmt.Sprintf("%q", hosts)
+			at, known := places[key]
+			if !known {
+				at = len(list)
+				places[key] = at
+				list = append(list, OpenHosts{Hosts: d.withImplied(hosts)})
 			}
+			list[at].Paths = append(list[at].Paths, OpenPath{Path: e.Value.Path, Detail: detail})
 		}
 	}
-	slices.SortStableFunc(list, func(a, b OpenPath) int {
-		return cmp.Or(cmp.Compare(a.Host, b.Host), cmp.Compare(a.Path, b.Path))
-	})
+	for _, set := range list {
+		slices.SortStableFunc(set.Paths, func(a, b OpenPath) int { return cmp.Compare(a.Path, b.Path) })
+	}
+	slices.SortFunc(list, func(a, b OpenHosts) int { return slices.Compare(a.Hosts, b.Hosts) })
 	return list
+}
+
+// hostSets splits the hosts of a route. One that implies others is a set of its own, so that these are listed only once.
+func (d *Draft) hostSets(r *conf.Route) (sets [][]string) {
+	var others []string
+	for _, host := range conf.OrAny(r.Hosts) {
+		if len(d.Implied[host]) > 0 {
+			sets = append(sets, []string{host})
+		} else {
+			others = append(others, host)
+		}
+	}
+	if others == nil {
+		return sets
+	}
+	slices.Sort(others)
+	return append(sets, others)
+}
+
+func (d *Draft) withImplied(hosts []string) (all []string) {
+	for _, host := range hosts {
+		all = append(all, cmp.Or(host, "*"))
+		all = append(all, d.Implied[host]...)
+	}
+	slices.Sort(all)
+	return all
 }
 
 // servesStrangers reports whether a request without a credential can get more than a rejection from a route. An

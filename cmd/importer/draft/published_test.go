@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -36,10 +37,39 @@ func published(t *testing.T, d *draft.Draft, err error) (list, text string) {
 	t.Helper()
 	text = made(t, d, err)
 	var all []string
-	for _, p := range d.OpenPaths() {
-		all = append(all, p.Host+p.Path)
+	var pairs [][2]string
+	for _, set := range d.OpenPaths() {
+		for _, host := range set.Hosts {
+			for _, p := range set.Paths {
+				pairs = append(pairs, [2]string{host, p.Path})
+			}
+		}
+	}
+	slices.SortFunc(pairs, func(a, b [2]string) int { return slices.Compare(a[:], b[:]) })
+	for _, pair := range pairs {
+		all = append(all, pair[0]+pair[1])
 	}
 	return strings.Join(all, " "), text
+}
+
+func TestTheListHasEachSetOfHostsOnce(t *testing.T) {
+	var names, locations strings.Builder
+	for i := range 40 {
+		fmt.Fprintf(&names, " h%d.test", i)
+		fmt.Fprintf(&locations, "location /p%d/ { proxy_pass http://app; } ", i)
+	}
+	const other = "server { listen 80; server_name other.test; return 404; } "
+	for name, c := range map[string]struct {
+		before string
+		hosts  int
+	}{"the default server": {"", 41}, "another server": {other, 40}} {
+		d, err := imported(t, c.before+"server { listen 80; server_name"+names.String()+"; "+locations.String()+"}")
+		made(t, d, err)
+		sets := d.OpenPaths()
+		if len(sets) != 1 || len(sets[0].Hosts) != c.hosts || len(sets[0].Paths) != 40 {
+			t.Errorf("%s: got %v, want %d hosts with 40 paths", name, sets, c.hosts)
+		}
+	}
 }
 
 // container returns a service of Compose with a router for NAME.test.
