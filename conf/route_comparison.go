@@ -16,6 +16,8 @@ type comparison struct {
 
 	byHandlers pathTrees // the entries of routes, by the paths that their services get
 
+	byAllow, byAuthorizer map[string]*precedence // the routes with each value
+
 	lost map[[2]int][]string // the results of [comparison.lostRules], by [routeKeys.access]
 
 	hasVariablePaths bool // so no hint may list paths
@@ -43,17 +45,16 @@ func newComparison(doc *Document) *comparison {
 			rules[rt.Allow] = readRule(rt.Allow)
 		}
 		keys.rule = rules[rt.Allow]
-		class := keys.accessClass()
-		if classes[class] == 0 {
-			classes[class] = len(classes) + 1
-		}
-		keys.access = classes[class]
+		keys.access = numberOf(classes, keys.accessClass())
 		c.keys = append(c.keys, keys)
 		c.hasVariablePaths = c.hasVariablePaths || doc.pathsExpanded(i)
 	}
+	c.byAllow = c.order.splitBy(func(rt *Route) string { return rt.Allow })
+	c.byAuthorizer = c.order.splitBy(func(rt *Route) string { return rt.Authorizer })
+	forwarding := c.order.among(func(i int) bool { return doc.Routes[i].Service != "" })
 	for i := range doc.Routes {
 		if doc.Routes[i].HidesPaths() {
-			c.paths = append(c.paths, c.hiddenPathOf(i))
+			c.paths = append(c.paths, c.hiddenPathOf(i, forwarding))
 			continue
 		}
 		path := c.servicePathOf(i, i)
@@ -65,7 +66,41 @@ func newComparison(doc *Document) *comparison {
 			c.byHandlers.add(c.keys[i].handlers, path.pattern, e)
 		}
 	}
+	kinds := map[routeKind]int{}
+	for i := range c.keys {
+		c.keys[i].kind = numberOf(kinds, c.kindOf(i))
+	}
 	return c
+}
+
+// numberOf returns the number of a class, and gives a new class the next one.
+func numberOf[Class comparable](numbers map[Class]int, class Class) int {
+	if numbers[class] == 0 {
+		numbers[class] = len(numbers) + 1
+	}
+	return numbers[class]
+}
+
+// routeKind has all by which the callers of [comparison.takings] choose among the variants of a path.
+type routeKind struct {
+	access            int
+	needsCaller       keySet
+	service, handlers string
+	shape             string
+}
+
+func (c *comparison) kindOf(i int) routeKind {
+	k := &c.keys[i]
+	handlers := k.allHandlers
+	if hidden := &c.paths[i]; k.route.Service == "" && hidden.text != "" {
+		handlers = c.keys[hidden.via].allHandlers
+	}
+	return routeKind{k.access, k.needsCaller, k.route.Service, setText(handlers), k.shape}
+}
+
+// setText is equal for lists with the same items.
+func setText(items []string) string {
+	return fmt.Sprintf("%q", slices.Compact(slices.Sorted(slices.Values(items))))
 }
 
 // accessClass has all that [comparison.lostRules] reads of a route.
@@ -212,14 +247,17 @@ func (c *comparison) losesCertainly(open int, e exposure) bool {
 // authorizers may mean the same, unless guarded has replaced this very one of a wider route.
 func (c *comparison) isCertain(key string, guarded, open int) bool {
 	lax := &c.doc.Routes[open]
-	widerHas := func(same func(*Route) bool) bool {
-		return slices.ContainsFunc(c.order.allWider(guarded), func(i int) bool { return same(&c.doc.Routes[i]) })
+	isWider := func(routes *precedence) bool {
+		for range c.order.everyWider(guarded, routes, anyOverlap) {
+			return true
+		}
+		return false
 	}
 	switch key {
 	case "allow":
-		return c.keys[open].rule.treatsCustomersAlike || widerHas(func(rt *Route) bool { return rt.Allow == lax.Allow })
+		return c.keys[open].rule.treatsCustomersAlike || isWider(c.byAllow[lax.Allow])
 	case "authorizer":
-		return lax.Authorizer == "" || widerHas(func(rt *Route) bool { return rt.Authorizer == lax.Authorizer })
+		return lax.Authorizer == "" || isWider(c.byAuthorizer[lax.Authorizer])
 	case "ip":
 		return c.keys[open].set&ipKey == 0 || c.deniesMore(guarded, open)
 	case "mcp":

@@ -20,11 +20,21 @@ type routeIndex struct {
 
 func newRouteIndex(routes []Route) *routeIndex {
 	x := &routeIndex{routes: routes, below: map[string]bool{}, users: map[string]int{}}
+	order := make([]int, len(routes))
 	for i := range routes {
-		x.add(i)
+		order[i] = i
 		x.users[routes[i].Service]++
 	}
+	slices.SortStableFunc(order, x.compareHosts)
+	for _, i := range order {
+		x.add(i)
+	}
 	return x
+}
+
+// compareHosts is negative if the first host of route a is more precise than that of route b.
+func (r *routeIndex) compareHosts(a, b int) int {
+	return HostPrecision(r.routes[b].Hosts.First()) - HostPrecision(r.routes[a].Hosts.First())
 }
 
 // add lets route i be found by the path that it has now.
@@ -59,14 +69,9 @@ func segmentsOf(shape string) (segments []Segment) {
 	return segments
 }
 
-// matching returns the routes whose patterns match a path, the most specific first.
-func (r *routeIndex) matching(path string) (routes []int) {
-	s := pathSearch{path: PathPattern{Segments: segmentsOf(decodedShape(path))}, variants: math.MaxInt}
-	s.walk(&r.paths, 0, false)
-	for _, e := range s.found {
-		routes = append(routes, e.route)
-	}
-	return routes
+// matching returns the lists of the routes whose patterns match a path, the most specific first.
+func (r *routeIndex) matching(path string) []*variants {
+	return r.paths.covering(PathPattern{Segments: segmentsOf(decodedShape(path))})
 }
 
 // moreOpen returns a route that serves requests for path in place of rt and protects them less, or -1.
@@ -76,15 +81,28 @@ func (r *routeIndex) moreOpen(rt *Route, path string) int {
 
 // inPlaceOf returns the first wanted route among those that serve requests for path if rt does not, or -1.
 func (r *routeIndex) inPlaceOf(rt *Route, path string, wanted func(*Route) bool) int {
-	matching := slices.DeleteFunc(r.matching(path), func(i int) bool {
-		other := &r.routes[i]
-		return other == rt || !shareHost(other.Hosts, rt.Hosts) || !shareMethod(rt.Methods, other.Methods)
-	})
-	slices.SortStableFunc(matching, func(a, b int) int {
-		return HostPrecision(r.routes[b].Hosts.First()) - HostPrecision(r.routes[a].Hosts.First())
-	})
+	var rivals []int
+	for _, e := range widest(r.matching(path), math.MaxInt) {
+		if areRivals(rt, &r.routes[e.route]) {
+			rivals = append(rivals, e.route)
+		}
+	}
+	return r.firstOf(rivals, rt, wanted)
+}
+
+// areRivals reports whether other is another route that shares a host and a method with rt.
+func areRivals(rt, other *Route) bool {
+	return other != rt && shareHost(other.Hosts, rt.Hosts) && shareMethod(rt.Methods, other.Methods)
+}
+
+// isForEverybody reports whether r has no condition on headers or callers.
+func (r *Route) isForEverybody() bool { return len(r.Headers)+len(r.Tenants)+len(r.Tiers) == 0 }
+
+// firstOf is [routeIndex.inPlaceOf] for rivals of rt in the order of their paths. It sorts them.
+func (r *routeIndex) firstOf(rivals []int, rt *Route, wanted func(*Route) bool) int {
+	slices.SortStableFunc(rivals, r.compareHosts)
 	covering := "" // the host and path of a route that takes all of these requests
-	for _, i := range matching {
+	for _, i := range rivals {
 		other := &r.routes[i]
 		place := other.Hosts.First() + PathShape(other.Path)
 		switch {
@@ -92,8 +110,7 @@ func (r *routeIndex) inPlaceOf(rt *Route, path string, wanted func(*Route) bool)
 			return -1
 		case wanted(other):
 			return i
-		case len(other.Headers)+len(other.Tenants)+len(other.Tiers) == 0 && within(rt.Hosts, other.Hosts) &&
-			within(rt.Methods, other.Methods):
+		case other.isForEverybody() && within(rt.Hosts, other.Hosts) && within(rt.Methods, other.Methods):
 			covering = place
 		}
 	}

@@ -101,6 +101,7 @@ type routeKeys struct {
 	allHandlers []string        // those of all its services, also of service_for and split
 	rule        *allowRule
 	access      int // equal for routes with the same access rules
+	kind        int // equal for routes that also have the same keys and lead to the same handlers
 }
 
 func (d *Document) keysOfRoute(i int) routeKeys {

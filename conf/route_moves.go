@@ -188,16 +188,15 @@ func (m *moveSearch) search(file *precedence, requests *requestSet, detours int)
 	if m.exhausted() {
 		return nil
 	}
-	s := pathSearch{path: requests.path, variants: math.MaxInt, detours: detours}
-	file.walkHosts(&s, requests.host)
-	m.steps -= len(s.found) + (detours - s.detours)
-	return s.found
+	s := pathSearch{path: requests.path, detours: detours}
+	file.walkHosts(&s, requests.host, false)
+	found := widest(s.found, math.MaxInt)
+	m.steps -= len(found) + (detours - s.detours)
+	return found
 }
 
 // serving returns the entry that serves the requests, apart from those that narrower entries take, or nil.
-func (p *precedence) serving(requests *requestSet) *routeEntry {
-	return firstFor(requests, p.covering(requests))
-}
+func (p *precedence) serving(requests *requestSet) *routeEntry { return p.servingWithout(requests, -1) }
 
 // firstFor returns the first of the entries that admits all of the requests, or nil.
 func firstFor(requests *requestSet, entries []*routeEntry) *routeEntry {

@@ -18,6 +18,7 @@ func WiderRoutes(routes []Route) [][]int {
 }
 
 // These keep the time linear in a file whose routes all overlap. Up to 512 entries, each is compared with all others.
+// They may hide advice or the reason for an exception, but no error: see [comparison.takings].
 const (
 	maxComparisons = 512 * 512
 	minBreadth     = 32
@@ -29,7 +30,7 @@ type precedence struct {
 	entries [][]*routeEntry // by route
 	ranked  []*routeEntry   // all entries, in the order of their ranks
 	byHost  pathTrees
-	breadth int // bounds the variants and the detours of a [pathSearch]
+	breadth int // bounds the variants and the detours of [precedence.search]
 }
 
 func newPrecedence(routes []Route) *precedence {
@@ -52,7 +53,7 @@ func newPrecedence(routes []Route) *precedence {
 func (p *precedence) wider(i int, wanted func(route int) bool) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for _, own := range p.entries[i] {
-			for _, other := range p.search(&own.requestSet, p.breadth) {
+			for _, other := range p.search(&own.requestSet) {
 				isWider := other.route != i && wanted(other.route) && p.takesFrom(own, other)
 				if isWider && !yield(other.route) {
 					return
@@ -73,13 +74,15 @@ func (p *precedence) allWider(i int) (routes []int) {
 
 // coversAll reports whether every request of route i matches one of its wider routes.
 func (p *precedence) coversAll(wider []int, i int) bool {
-	for _, own := range p.entries[i] {
-		covers := func(e *routeEntry) bool { return e.admitsAll(&own.requestSet) && slices.Contains(wider, e.route) }
-		if !slices.ContainsFunc(p.search(&own.requestSet, 0), covers) {
-			return false
+	isCovered := func(own *routeEntry) bool {
+		for e := range p.admitting(&own.requestSet) {
+			if slices.Contains(wider, e.route) {
+				return true
+			}
 		}
+		return false
 	}
-	return true
+	return !slices.ContainsFunc(p.entries[i], func(own *routeEntry) bool { return !isCovered(own) })
 }
 
 // isServedToAnybody reports whether the wider routes take all tenants and tiers to the service of route i. That spares
@@ -92,7 +95,7 @@ func (p *precedence) isServedToAnybody(i int) bool {
 	for _, own := range p.entries[i] {
 		ofAnybody := own.requestSet
 		ofAnybody.tenants, ofAnybody.tiers = nil, nil
-		if p.serviceOf(&ofAnybody, i) != service || slices.ContainsFunc(p.search(&ofAnybody, p.breadth), leadsElsewhere) {
+		if p.serviceOf(&ofAnybody, i) != service || slices.ContainsFunc(p.search(&ofAnybody), leadsElsewhere) {
 			return false
 		}
 	}
@@ -103,7 +106,7 @@ func (p *precedence) isServedToAnybody(i int) bool {
 // reach the service.
 func (p *precedence) widensAudience(i, wider int) bool {
 	for _, own := range p.entries[i] {
-		for _, other := range p.search(&own.requestSet, p.breadth) {
+		for _, other := range p.search(&own.requestSet) {
 			if other.route != wider || !p.takesFrom(own, other) {
 				continue
 			}
@@ -119,10 +122,8 @@ func (p *precedence) widensAudience(i, wider int) bool {
 
 // serviceOf returns the service of the first entry that matches all of the requests if one route is ignored, or "".
 func (p *precedence) serviceOf(requests *requestSet, ignored int) string {
-	for _, e := range p.search(requests, 0) {
-		if e.route != ignored && e.admitsAll(requests) {
-			return p.routes[e.route].Service
-		}
+	if e := p.servingWithout(requests, ignored); e != nil {
+		return p.routes[e.route].Service
 	}
 	return ""
 }
@@ -141,32 +142,20 @@ func (p *precedence) takesFrom(own, other *routeEntry) bool {
 	if onlyOverlaps && p.routes[own.route].Service != p.routes[other.route].Service {
 		return false
 	}
-	return p.serves(other, &both, own.route)
+	return p.servingWithout(&both, own.route) == other
 }
 
-// serves reports whether e is the first entry that matches all of the requests, if one route is ignored.
-func (p *precedence) serves(e *routeEntry, requests *requestSet, ignored int) bool {
-	for _, first := range p.search(requests, 0) {
-		if first == e {
-			return true
-		}
-		if first.route != ignored && first.admitsAll(requests) {
-			return false
-		}
-	}
-	return false
+// search returns the widest entries for the host and the path of the requests, in the order of precedence.
+func (p *precedence) search(requests *requestSet) []*routeEntry {
+	s := pathSearch{path: requests.path, detours: p.breadth}
+	p.walkHosts(&s, requests.host, false)
+	return widest(s.found, p.breadth)
 }
 
-// search returns the entries for the host and the path of the requests, in the order of precedence.
-func (p *precedence) search(requests *requestSet, detours int) []*routeEntry {
-	s := pathSearch{path: requests.path, variants: p.breadth, detours: detours}
-	p.walkHosts(&s, requests.host)
-	return s.found
-}
-
-// walkHosts runs a search in the tree of a host, and then in those of its wider hosts.
-func (p *precedence) walkHosts(s *pathSearch, host string) {
-	s.walk(p.byHost[host], 0, false)
+// walkHosts runs a search in the tree of a host, and then in those of its wider hosts. later is that of
+// [pathSearch.walk] for the first tree.
+func (p *precedence) walkHosts(s *pathSearch, host string, later bool) {
+	s.walk(p.byHost[host], 0, later)
 	for host != "" {
 		host = widerHost(host)
 		s.walk(p.byHost[host], 0, true)

@@ -11,20 +11,7 @@ import (
 // fallThrough reports each route for some tenants or tiers whose other callers reach the same service by another route.
 // That is an error if the route has no other purpose.
 func (v *validator) fallThrough(c *comparison) {
-	index := newRouteIndex(v.doc.Routes)
-	deeper := deeperPaths(index)
-	for i := range v.doc.Routes {
-		rt := &v.doc.Routes[i]
-		if len(rt.Tenants)+len(rt.Tiers) == 0 || rt.Service == "" || v.doc.needed[i] != 0 {
-			continue
-		}
-		open := -1
-		for _, path := range append([]string{samplePath(rt.Path)}, deeper[i]...) {
-			open = index.inPlaceOf(rt, path, func(other *Route) bool { return fallsTo(rt, other) })
-			if open >= 0 {
-				break
-			}
-		}
+	for i, open := range c.fallbacks() {
 		if open < 0 {
 			continue
 		}
@@ -68,16 +55,20 @@ func (v *validator) audienceRule(i int) string {
 // them is a copy of it for the other callers.
 func (v *validator) onlySelects(c *comparison, i int) bool {
 	rt := &v.doc.Routes[i]
-	wider := c.order.allWider(i)
-	if v.namedRoutes[rt.Name] || v.namedRoutes[rt.Path] || !c.order.coversAll(wider, i) {
+	if v.namedRoutes[rt.Name] || v.namedRoutes[rt.Path] {
 		return false
 	}
-	return !slices.ContainsFunc(wider, func(w int) bool {
+	var wider []int
+	for w := range c.order.everyWider(i, c.order, anyOverlap) {
 		other := &v.doc.Routes[w]
 		isCopy := len(other.Tenants)+len(other.Tiers) == 0 && c.keys[w].shape == c.keys[i].shape &&
 			len(other.Hosts) == len(rt.Hosts) && within(other.Methods, rt.Methods)
-		return isCopy || v.namedRoutes[other.Name] || v.namedRoutes[other.Path] || c.varies(i, w)
-	})
+		if isCopy || v.namedRoutes[other.Name] || v.namedRoutes[other.Path] || c.varies(i, w) {
+			return false
+		}
+		wider = append(wider, w)
+	}
+	return c.order.coversAll(wider, i)
 }
 
 // selectingKeys say which requests a route takes. A route for some callers must also find their credentials.
@@ -102,54 +93,6 @@ func (c *comparison) varies(i, wider int) bool {
 		theirs := reflect.ValueOf(other).Elem().Field(s.index)
 		return !reflect.DeepEqual(own.Interface(), theirs.Interface()) && !(s.isUnset(own) && s.isUnset(theirs))
 	})
-}
-
-// maxDeeperPaths bounds the paths that are tried for one route.
-const maxDeeperPaths = 16
-
-// deeperPaths returns, by the index of a route for some tenants or tiers, paths that it takes from routes for wider
-// hosts. The host decides first, so their paths may be more precise than its own.
-func deeperPaths(index *routeIndex) map[int][]string {
-	forSome := func(rt *Route) bool { return len(rt.Tenants)+len(rt.Tiers) > 0 && len(rt.Hosts) > 0 }
-	if !slices.ContainsFunc(index.routes, func(rt Route) bool { return forSome(&rt) }) {
-		return nil
-	}
-	paths := map[int][]string{}
-	for i := range index.routes {
-		wider := &index.routes[i]
-		onlyNames := len(wider.Hosts) > 0 && !strings.HasPrefix(wider.Hosts.First(), "*")
-		if onlyNames {
-			continue
-		}
-		path := samplePath(wider.Path)
-		for _, j := range index.matching(path) {
-			rt := &index.routes[j]
-			if !forSome(rt) || len(paths[j]) == maxDeeperPaths {
-				continue
-			}
-			comesFirst := HostPrecision(rt.Hosts.First()) > HostPrecision(wider.Hosts.First())
-			if comesFirst && shareHost(rt.Hosts, wider.Hosts) && fallsTo(rt, wider) {
-				paths[j] = append(paths[j], path)
-			}
-		}
-	}
-	return paths
-}
-
-// fallsTo reports whether other gives the service of rt to callers that rt is not for, and protects it less. That is
-// intended if rt only varies other: for the same path, or with a rate limit or cost of its own.
-func fallsTo(rt, other *Route) bool {
-	comesFirst := HostPrecision(other.Hosts.First()) > HostPrecision(rt.Hosts.First())
-	if comesFirst || rt.hasAudienceOf(other) || !slices.Contains(other.Services(), rt.Service) {
-		return false
-	}
-	if rt.LostIn(other).Has(Access) {
-		return true
-	}
-	samePlace := PathShape(rt.Path) == PathShape(other.Path) && within(other.Hosts, rt.Hosts) &&
-		within(other.Methods, rt.Methods)
-	countsDifferently := rt.Limit != nil || !reflect.DeepEqual(rt.Cost, other.Cost)
-	return !samePlace && !countsDifferently
 }
 
 // emptiedRules warns of a route whose rule was to come from a variable or a file, which is empty.

@@ -2,6 +2,7 @@ package conf
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"strings"
 	"sync"
@@ -30,15 +31,22 @@ func (c *comparison) servicePathOf(i, via int) servicePath {
 }
 
 // hiddenPathOf returns the paths that route i keeps from a service by responding with an error.
-func (c *comparison) hiddenPathOf(i int) servicePath {
+func (c *comparison) hiddenPathOf(i int, forwarding *precedence) servicePath {
 	routes := c.doc.Routes
-	wider := slices.DeleteFunc(c.order.allWider(i), func(route int) bool { return routes[route].Service == "" })
-	for _, route := range slices.Backward(wider) { // the general route of a path comes after its variants
-		if routes[route].Path == routes[wider[0]].Path {
-			return c.servicePathOf(i, route)
+	last := c.order.lastWider(i)
+	via := -1
+	for route := range c.order.everyWider(i, forwarding, noOverlap) {
+		if via < 0 && last >= 0 && routes[last].Service != "" && routes[last].Path == routes[route].Path {
+			return c.servicePathOf(i, last) // which spares a look at each variant
+		}
+		if via < 0 || routes[route].Path == routes[via].Path { // the general route of a path comes after its variants
+			via = route
 		}
 	}
-	return servicePath{}
+	if via < 0 {
+		return servicePath{}
+	}
+	return c.servicePathOf(i, via)
 }
 
 // cutLike cuts a path after as many segments as a prefix has.
@@ -54,9 +62,12 @@ func (v *validator) sideEntrances(c *comparison) {
 	found := make([]exposures, len(v.doc.Routes))
 	isEqual := make([]bool, len(v.doc.Routes)) // the route leads to the very paths of a stricter one
 	for guarded := range v.doc.Routes {
-		for _, side := range c.beside(guarded) {
+		for side := range c.beside(guarded, c.mayLoseRulesOf(guarded)...) {
+			if isEqual[side.route] {
+				continue
+			}
 			lost := c.undecidedRules(guarded, side.route)
-			if isEqual[side.route] || len(lost) == 0 || !c.reaches(side, guarded) {
+			if len(lost) == 0 || !c.reaches(side, guarded) {
 				continue
 			}
 			e := exposure{guarded: guarded, lost: lost, path: c.publicPath(side.route, guarded)}
@@ -85,7 +96,7 @@ func (v *validator) sideEntrances(c *comparison) {
 // any narrower route, a written value or a relaxed auth is a decision.
 func (v *validator) narrowerEntrance(c *comparison, side int) {
 	wider := sync.OnceValue(func() []int { return c.order.allWider(side) })
-	for _, guarded := range c.beside(side) {
+	for guarded := range c.beside(side, c.lackedBy(side)) {
 		lost := c.keys[side].lacks(&c.keys[guarded.route]) & entranceKeys
 		lost &^= v.doc.undecided[side] // these are reported
 		if lost != 0 {
@@ -118,17 +129,43 @@ func (c *comparison) decidedBeside(guarded, side int, wider []int) (keys keySet)
 // via returns the route whose service and rewrite the paths of route i have.
 func (c *comparison) via(i int) *Route { return &c.doc.Routes[c.paths[i].via] }
 
-// beside returns the entries that are wider than route i at its service, or equal, and change paths in another way.
-func (c *comparison) beside(i int) []*routeEntry {
+// beside yields the entries that are wider than route i at its service, or equal, and change paths in another way. It
+// may leave out those that share no request with the route, and those that a sieve does not keep.
+func (c *comparison) beside(i int, sieves ...sieve) iter.Seq[*routeEntry] {
 	own := &c.paths[i]
-	if own.text == "" {
-		return nil
+	mapping := func(other int) any { return c.paths[other].mapping }
+	differs := func(other int) bool { return c.paths[other].mapping != own.mapping }
+	q := variantQuery{
+		conditions: sync.OnceValue(func() conditions { return c.order.conditionsOf(i) }),
+		ofEntry:    (*routeEntry).conditions,
+		sieves:     append(sieves, sieve{"mapping", mapping, differs}),
 	}
-	s := pathSearch{path: own.pattern, variants: c.order.breadth}
-	s.walk(c.byHandlers[c.keys[own.via].handlers], 0, false)
-	return slices.DeleteFunc(s.found, func(e *routeEntry) bool {
-		return c.paths[e.route].mapping == own.mapping || c.repeatsPrefix(e.route, i)
-	})
+	return func(yield func(*routeEntry) bool) {
+		if own.text == "" {
+			return
+		}
+		for e := range candidatesIn(c.byHandlers[c.keys[own.via].handlers].covering(own.pattern), q) {
+			if differs(e.route) && !c.repeatsPrefix(e.route, i) && !yield(e) {
+				return
+			}
+		}
+	}
+}
+
+// mayLoseRulesOf returns sieves for the routes that may have [comparison.undecidedRules] of the route guarded.
+func (c *comparison) mayLoseRulesOf(guarded int) []sieve {
+	access := func(side int) any { return c.keys[side].access }
+	loses := func(side int) bool { return c.lostRules(guarded, side) != nil }
+	own := &c.keys[guarded]
+	hasUndecided := func(side int) bool {
+		keys := own.set & (entranceKeys | mcpKey)
+		if c.areEqual(guarded, side) {
+			keys &^= c.keys[side].written
+		}
+		losesAuth := own.route.Auth == "required" && c.keys[side].route.Auth != "required"
+		return keys != 0 || losesAuth || own.route.Respond != nil
+	}
+	return []sieve{{"access", access, loses}, {"keys", c.keysClass, hasUndecided}}
 }
 
 // repeatsPrefix reports whether side leads to guarded only by paths such as /api/api/admin. The router also reads that
@@ -171,7 +208,7 @@ func (c *comparison) reaches(side *routeEntry, guarded int) bool {
 		}
 		requests := e.intersect(&side.requestSet)
 		requests.path = SplitPath(c.publicPath(side.route, guarded))
-		if requests.path.Compare(e.path) != 0 && c.order.serves(side, &requests, -1) {
+		if requests.path.Compare(e.path) != 0 && c.order.serving(&requests) == side {
 			return true
 		}
 	}

@@ -1,8 +1,8 @@
 package conf
 
 import (
+	"cmp"
 	"fmt"
-	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -58,18 +58,26 @@ func (v *validator) needOpens(c *comparison, i int, all *exposures) string {
 	return "give " + route + " `" + line + "`"
 }
 
+// maxParts bounds the memory of [validator.hostRoutes]. Routes of further kinds only take longer.
+const maxParts = 16
+
 // hostRoutes reports each route that wins over a stricter one with a more specific path, because it names a host.
 func (v *validator) hostRoutes(c *comparison) {
 	routes := v.doc.Routes
 	strict := c.order.among(func(i int) bool { return routes[i].HidesPaths() || c.keys[i].rejectsCallers() })
+	stricter := map[int]*precedence{} // by the kind of a host's route, so that many hosts do not each visit all paths
 	for i := range routes {
 		if routes[i].Service == "" || len(routes[i].Hosts) == 0 {
 			continue
 		}
 		losesRules := func(guarded int) bool { return c.guardsHandlersOf(guarded, i) && c.lostRules(guarded, i) != nil }
+		kind := c.keys[i].kind
+		if stricter[kind] == nil && len(stricter) < maxParts {
+			stricter[kind] = strict.pruned(losesRules)
+		}
 		var all exposures
 		var host string
-		for t := range c.order.takings(i, strict, losesRules) {
+		for t := range c.takings(i, cmp.Or(stricter[kind], strict), anyOverlap, losesRules) {
 			guarded := t.other.route
 			e := exposure{guarded: guarded, lost: c.lostRules(guarded, i), path: routes[guarded].Path}
 			if t.isByHost() && c.expose(&all, i, e) {
@@ -125,9 +133,8 @@ func (v *validator) forgottenHosts(c *comparison) {
 // guardOfHost returns the first of the guards with a wider path whose rules route i lacks, and their keys.
 func (c *comparison) guardOfHost(i int, guards *pathTree) (guarded int, lost keySet) {
 	for _, own := range c.order.entries[i] {
-		s := pathSearch{path: own.path, variants: math.MaxInt}
-		s.walk(guards, 0, false)
-		for _, e := range s.found {
+		q := meeting(&own.requestSet, c.lackedBy(i), c.forwardingLike(i))
+		for e := range candidatesIn(guards.covering(own.path), q) {
 			lost = c.keys[i].lacks(&c.keys[e.route]) & entranceKeys
 			isInside := e.path.Compare(own.path) != 0 && e.admitsSome(&own.requestSet) && c.forwardAlike(i, e.route)
 			if lost != 0 && isInside && !c.hasOwnRules(i, e.route) {
@@ -138,6 +145,25 @@ func (c *comparison) guardOfHost(i int, guards *pathTree) (guarded int, lost key
 	return 0, 0
 }
 
+// lackedBy keeps the routes with one of [entranceKeys] that route i lacks.
+func (c *comparison) lackedBy(i int) sieve {
+	return sieve{"keys", c.keysClass, func(other int) bool { return c.keys[i].lacks(&c.keys[other])&entranceKeys != 0 }}
+}
+
+// keysClass says which keys a route has, whatever their values.
+func (c *comparison) keysClass(i int) any {
+	k := &c.keys[i]
+	return [...]any{k.set, k.written, k.needsCaller, k.route.Auth}
+}
+
+// forwardingLike keeps the routes that forward like route i.
+func (c *comparison) forwardingLike(i int) sieve {
+	class := func(other int) any {
+		return [...]any{c.paths[other].text == "", c.paths[other].mapping, setText(c.keys[other].allHandlers)}
+	}
+	return sieve{"forwarding", class, func(other int) bool { return c.forwardAlike(i, other) }}
+}
+
 // liftedDenials reports each route that takes requests from a fixed 401 or 403, and does not say whom it admits.
 func (v *validator) liftedDenials(c *comparison) {
 	routes := v.doc.Routes
@@ -146,7 +172,7 @@ func (v *validator) liftedDenials(c *comparison) {
 		if routes[i].Service == "" || v.doc.writesAccessRule(i) {
 			continue
 		}
-		for t := range c.order.takings(i, denials, func(int) bool { return true }) {
+		for t := range c.takings(i, denials, overlapSameHost, func(int) bool { return true }) {
 			lifts := t.isNarrower() || (!t.isByHost() && c.guardsHandlersOf(t.other.route, i))
 			if !lifts {
 				continue
@@ -196,15 +222,16 @@ func (v *validator) unguardedWrites(c *comparison) {
 
 // servingWrites returns the other routes that take a method of the paths of route i to the same handlers.
 func (c *comparison) servingWrites(i int, method string) (routes []int) {
+	seen := map[int]bool{i: true}
 	for _, own := range c.order.entries[i] {
 		if own.method != http.MethodGet {
 			continue
 		}
 		requests := own.requestSet
 		requests.method = method
-		for _, e := range c.order.covering(&requests) {
-			isNew := e.route != i && !slices.Contains(routes, e.route)
-			if isNew && e.admitsSome(&requests) && c.forwardAlike(i, e.route) {
+		for e := range candidatesIn(c.order.overlapping(&requests, noOverlap), meeting(&requests)) {
+			if !seen[e.route] && e.admitsSome(&requests) && c.forwardAlike(i, e.route) {
+				seen[e.route] = true
 				routes = append(routes, e.route)
 			}
 			if e.admitsAll(&requests) {

@@ -81,6 +81,8 @@ func TestNoBoundHidesAnAccessRule(t *testing.T) {
 	checkVerdicts(t, [][3]string{
 		{"/*, tenants: [acme], require: [a]" + variants.String() + " | /* | /a", rejected, "without its require"},
 		{"/* " + branches.String() + " | /z, require: [a] | /*, host: h.test", rejected, "without its require"},
+		{"/v1/*, strip: /v1, tenants: [acme], require: [] | /admin, require: [a] | " +
+			numbered("/v1/*, strip: /v1, tenants: [t#], require: [a]", 1500), rejected, "/v1/admin reaches the same path"},
 	})
 }
 

@@ -47,7 +47,8 @@ func (r *Route) hasUnnamedAdminPaths() bool {
 // replaced returns the wider routes among some, whose value of a key route i replaces for the same handlers, with a loss.
 func (c *comparison) replaced(i int, some *precedence, key string, loses func(wider int) bool) *exposures {
 	all := new(exposures)
-	for t := range c.order.takings(i, some, func(wider int) bool { return c.shareHandlers(wider, i) && loses(wider) }) {
+	wanted := func(wider int) bool { return c.shareHandlers(wider, i) && loses(wider) }
+	for t := range c.takings(i, some, noOverlap, wanted) {
 		if wider := t.other.route; t.isNarrower() {
 			c.note(all, i, exposure{guarded: wider, lost: []string{key}, path: c.doc.Routes[wider].Path, certain: true})
 		}

@@ -150,10 +150,11 @@ func (c *comparison) addBindingLoss(lost *losses, i int, with bindingRoutes) {
 		return
 	}
 	lacksKey := func(wider int) bool { return own.lacks(&c.keys[wider])&with.key != 0 }
-	for t := range c.order.takings(i, with.routes, lacksKey) {
-		if t.isByHost() && with.key&(entranceKeys|mcpKey) != 0 { // see [validator.hostRoutes]
-			continue
-		}
+	how := anyOverlap
+	if with.key&(entranceKeys|mcpKey) != 0 {
+		how = overlapSameHost // [validator.hostRoutes] has the others
+	}
+	for t := range c.takings(i, with.routes, how, lacksKey) {
 		if t.isNarrower() || c.shareHandlers(i, t.other.route) {
 			lost.add(t.other.route, with.key)
 			return

@@ -149,6 +149,7 @@ var suites = []suite{{
 	about: "Work grows no faster with size than it should, and a token's lookup allocates nothing with the profile.",
 	steps: []step{
 		{dir: "cluster", run: "GrowthWith"},
+		{dir: "conf", run: "GrowthWith"},
 		{dir: "limiter/lease", run: "GrowthWith"},
 		{dir: "loadtest/sim", run: "GrowthWith"},
 		{dir: "node", run: "GrowthWith"},
