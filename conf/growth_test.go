@@ -30,6 +30,8 @@ var routeShapes = []struct{ name, each, further string }{
 	{"prefixes with the same rule", "/p#/*, strip: /p#, require: [a]", "/b, require: [a]"},
 	{"prefixes with their own rules", "/p#/*, strip: /p#, require: [p#]", "/b, service: b"},
 	{"hosts and paths", "/*, host: h#.test, require: [a] | /p#, require: [a]", "/*, require: [a]"},
+	{"hosts with services, and paths", "/*, host: h#.test, service: s#, require: [a] | /p#, require: [a]", "/b"},
+	{"tenants with services", "/*, tenants: [t#], service: s#", "/*"},
 	{"tenants and paths", "/*, tenants: [t#], require: [a] | /p#, require: [a]", "/*, require: [a]"},
 	{"tenants and open paths", "/*, tenants: [t#], require: [a] | /p#, auth: none", "/*, require: [a]"},
 	{"tenants and hidden paths", "/*, tenants: [t#] | /p#, respond: {status: 404}", "/*"},
@@ -53,6 +55,10 @@ func TestGrowthWithRoutesThatOverlap(t *testing.T) {
 		g.Count("candidates", func() int64 { return candidates })
 		for _, shape := range routeShapes {
 			text := fileWithRoutes(numbered(shape.each, g.Size) + " | " + shape.further)
+			if strings.Contains(shape.each, "service: s#") {
+				services := strings.ReplaceAll(numbered(`s#: {upstreams: ["http://s#"]}`, g.Size), " |", ",")
+				text = strings.Replace(text, "services: {", "services: {"+services+", ", 1)
+			}
 			var d *Document
 			var problems Problems
 			g.Line(shape.name, growth.Linear, func() { d, problems = Parse("sluice.yaml", []byte(text), nil) })

@@ -21,14 +21,20 @@ func (p *precedence) among(wanted func(route int) bool) *precedence {
 	return part
 }
 
-// pruned is [precedence.among] for a part. Searches find its routes in the same order as before.
+// pruned returns p with only the wanted routes for wildcards and for any host, in the same order.
 func (p *precedence) pruned(wanted func(route int) bool) *precedence {
 	part := p.emptyPart()
 	for host, tree := range p.byHost {
-		part.byHost[host] = tree.pruned(wanted)
+		if isWideHost(host) {
+			tree = tree.pruned(wanted)
+		}
+		part.byHost[host] = tree
 	}
 	return part
 }
+
+// isWideHost reports whether a canonical host stands for more than one name.
+func isWideHost(host string) bool { return host == "" || host[0] == '*' }
 
 // splitBy is [precedence.among] for each value of a setting.
 func (p *precedence) splitBy(value func(*Route) string) map[string]*precedence {

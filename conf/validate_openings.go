@@ -65,13 +65,15 @@ const maxParts = 16
 func (v *validator) hostRoutes(c *comparison) {
 	routes := v.doc.Routes
 	strict := c.order.among(func(i int) bool { return routes[i].HidesPaths() || c.keys[i].rejectsCallers() })
-	stricter := map[int]*precedence{} // by the kind of a host's route, so that many hosts do not each visit all paths
+	wideHandlers := c.handlersOfWideHosts()
+	stricter := map[string]*precedence{} // by all that losesRules reads, so that many hosts do not each visit all paths
 	for i := range routes {
 		if routes[i].Service == "" || len(routes[i].Hosts) == 0 {
 			continue
 		}
 		losesRules := func(guarded int) bool { return c.guardsHandlersOf(guarded, i) && c.lostRules(guarded, i) != nil }
-		kind := c.keys[i].kind
+		shared := slices.DeleteFunc(slices.Clone(c.keys[i].allHandlers), func(h string) bool { return !wideHandlers[h] })
+		kind := fmt.Sprint(c.keys[i].access, setText(shared))
 		if stricter[kind] == nil && len(stricter) < maxParts {
 			stricter[kind] = strict.pruned(losesRules)
 		}
@@ -88,6 +90,24 @@ func (v *validator) hostRoutes(c *comparison) {
 			v.reportHostRoute(c, i, host, &all)
 		}
 	}
+}
+
+// handlersOfWideHosts returns the handlers that routes for wildcards or for any host lead to, or hide.
+func (c *comparison) handlersOfWideHosts() map[string]bool {
+	all := map[string]bool{}
+	for _, e := range c.order.ranked {
+		if !isWideHost(e.host) {
+			continue
+		}
+		route := e.route
+		if c.paths[route].text != "" {
+			route = c.paths[route].via
+		}
+		for _, handlers := range c.keys[route].allHandlers {
+			all[handlers] = true
+		}
+	}
+	return all
 }
 
 func (v *validator) reportHostRoute(c *comparison, i int, host string, all *exposures) {
