@@ -50,7 +50,7 @@ func (d *Draft) OpenPaths() (list []OpenHosts) {
 	return list
 }
 
-// hostSets splits the hosts of a route. One that implies others is a set of its own, so that these are listed only once.
+// hostSets splits the hosts of a route. One that implies others is a set of its own, so that these are listed once.
 func (d *Draft) hostSets(r *conf.Route) (sets [][]string) {
 	var others []string
 	for _, host := range conf.OrAny(r.Hosts) {
