@@ -108,7 +108,9 @@ func (c *comparison) takings(i int, part *precedence, how overlap, wanted func(r
 					}
 					t := &taking{own, other, own.intersect(&other.requestSet)}
 					first := p.servingWithout(&t.requests, i)
-					if first != nil && first.route == other.route && !yield(t) {
+					// With several hosts, the other route may have another entry that wins over own.
+					takes := first != nil && first.route == other.route && own.precedes(first)
+					if takes && !yield(t) {
 						return
 					}
 					if last == nil {

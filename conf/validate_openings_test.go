@@ -72,6 +72,16 @@ func TestANarrowerRouteMustDecideAboutEachAccessRule(t *testing.T) {
 	})
 }
 
+func TestARouteWithANameBesideItsWildcardKeepsItsRequests(t *testing.T) {
+	const guarded = "/admin/*, host: [api.h.test, '*.h.test'], require: [a]"
+	checkVerdicts(t, [][3]string{
+		{guarded + " | /*, host: api.h.test", loads},
+		{guarded + " | /*, host: [api.h.test, '*.h.test']", loads},
+		{guarded + " | /*, host: [www.h.test, '*.h.test']", rejected, "without its require"},
+		{guarded + " | /admin/a, host: api.h.test", rejected, "without its require"},
+	})
+}
+
 func TestNoBoundHidesAnAccessRule(t *testing.T) {
 	var variants, branches strings.Builder
 	for i := range 1500 {
