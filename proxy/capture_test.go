@@ -148,8 +148,10 @@ func TestACaptureOfErrorsHasTheBodiesOfAResponseThatBreaksOff(t *testing.T) {
 		}
 	}), "routes:\n  - {path: /*, service: app, auth: none}\n")
 	g.deps.Payloads.Use([]payload.Rule{{Name: "errors", Status: "5xx", Sample: 1, Until: time.Now().Add(time.Hour)}})
-	const begin = `[{"password":"[redacted:field]"},"[redacted:long]"`
-	for _, c := range []struct{ path, want string }{{"/works", ""}, {"/breaks", begin}, {"/fails", begin + `,"last"]`}} {
+	const begin = `[{"password":"[redacted:field]"},`
+	for _, c := range []struct{ path, want string }{
+		{"/works", ""}, {"/breaks", begin}, {"/fails", begin + `"[redacted:long]","last"]`},
+	} {
 		r, err := http.Post(g.server.URL+c.path, "application/json", strings.NewReader(`{"pin":"1"}`))
 		if err != nil {
 			t.Fatal(err)
@@ -162,6 +164,9 @@ func TestACaptureOfErrorsHasTheBodiesOfAResponseThatBreaksOff(t *testing.T) {
 		v := g.payloads.next(t)
 		if v["path"] != c.path || v["request_body"] != `{"pin":"[redacted:field]"}` || v["response_body"] != c.want {
 			t.Errorf("%s is captured as %.200v", c.path, v)
+		}
+		if cut := v["response_cut"] == true; cut != (c.path == "/breaks") {
+			t.Errorf("%s: response_cut is %v", c.path, cut)
 		}
 	}
 }

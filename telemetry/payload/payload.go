@@ -85,8 +85,9 @@ func New(o Options) *Recorder {
 	return &Recorder{o: o}
 }
 
-// CaptureBytes returns about how much memory a capture holds.
-func (r *Recorder) CaptureBytes() int64 { return int64(MaxLine(r.o.MaxBody)) + 2*redact.MaxGathered }
+// CaptureBytes returns about how much memory a capture holds: first its gathered and redacted bodies, and at its end
+// the line.
+func (r *Recorder) CaptureBytes() int64 { return int64(MaxLine(r.o.MaxBody)) }
 
 // Use replaces the rules of the configuration.
 func (r *Recorder) Use(rules []Rule) { r.replace(&r.fileRules, rules) }

@@ -182,7 +182,7 @@ func TestAResponseThatFailsLaterHasItsBeginning(t *testing.T) {
 	const item = `{"password":"hunter2"},`
 	for _, c := range []struct{ sent, items, wantItems int }{
 		{200, 10, 10},
-		{200, 5000, 32 << 10 / len(item)},
+		{200, 5000, 16 << 10 / len(item)},
 		{502, 5000, 5000},
 	} {
 		var l lines

@@ -77,7 +77,7 @@ func cardWithin(src []byte, i, word int) match {
 			}
 		}
 		if n := end - from; n <= len(d) && isCard(d[:n]) {
-			return match{Card, from, end}
+			return match{kind: Card, from: from, end: end}
 		}
 	}
 	return match{}
@@ -116,9 +116,9 @@ func (r *Redactor) number(src []byte, i int, on kinds) match {
 		switch k, ok := d.kind(g, d.digits[:total], src[i], follows, on); {
 		case !ok, k == IP && isVersion:
 		case class[follows]&cAlnum == 0 && follows != '_' && follows != '@':
-			return match{k, i, end}
+			return match{kind: k, from: i, end: end}
 		case k == ID && (follows == 'X' || follows == 'x'):
-			return match{k, i, end + 1}
+			return match{kind: k, from: i, end: end + 1}
 		}
 		total -= d.sizes[g-1]
 	}

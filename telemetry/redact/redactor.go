@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"hash"
 	"regexp"
+	"regexp/syntax"
 	"slices"
 	"strings"
 	"sync"
@@ -80,7 +81,7 @@ type Options struct {
 	// Safe are names whose values the detectors ignore, for example order numbers that look like cards. The
 	// operator's patterns still apply.
 	Safe []string
-	// Patterns are regular expressions by name. What they match is redacted.
+	// Patterns are regular expressions by name. What they match is redacted. Anchors also match at each line.
 	Patterns map[string]string
 	// Off are the names of disabled detectors: those of the kinds before Custom.
 	Off []string
@@ -117,7 +118,7 @@ func New(o Options) (*Redactor, error) {
 	}
 	r.names = compileNames(o.Fields, o.Safe)
 	for name, expr := range o.Patterns {
-		re, err := regexp.Compile(expr)
+		re, err := compilePattern(expr)
 		if err != nil {
 			return nil, fmt.Errorf("pattern %s: %w", name, err)
 		}
@@ -135,6 +136,33 @@ func New(o Options) (*Redactor, error) {
 	r.macs.New = func() any { return &mac{h: hmac.New(sha256.New, key)} }
 	r.streams.New = func() any { return &Stream{r: r} }
 	return r, nil
+}
+
+// compilePattern lets anchors match at each line too, because pieces of a body may begin and end at any line. The
+// expression as written comes first, since (?m) alone would shorten the match of (?s)BEGIN.*?$.
+func compilePattern(expr string) (*regexp.Regexp, error) {
+	tree, err := syntax.Parse(expr, syntax.Perl)
+	if err != nil {
+		return nil, err
+	}
+	written := tree.String()
+	anchorAtLines(tree)
+	if byLine := tree.String(); byLine != written {
+		expr = written + "|" + byLine
+	}
+	return regexp.Compile(expr)
+}
+
+func anchorAtLines(tree *syntax.Regexp) {
+	switch tree.Op {
+	case syntax.OpBeginText:
+		tree.Op = syntax.OpBeginLine
+	case syntax.OpEndText:
+		tree.Op = syntax.OpEndLine
+	}
+	for _, sub := range tree.Sub {
+		anchorAtLines(sub)
+	}
 }
 
 // Default returns a redactor with the zero options.

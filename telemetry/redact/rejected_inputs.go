@@ -50,5 +50,5 @@ func fieldUpTo(src []byte, from int, ends [][]byte) match {
 	for end < len(src) && !slices.ContainsFunc(ends, follows) {
 		end++
 	}
-	return match{Field, from, end}
+	return match{kind: Field, from: from, end: end}
 }

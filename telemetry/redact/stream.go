@@ -11,8 +11,9 @@ import (
 // maxUnit is the longest string, field or line that is always checked, in bytes. A longer one may be removed whole.
 const maxUnit = 16 << 10
 
-// MaxGathered is how many bytes of a body a stream gathers before it redacts them.
-const MaxGathered = 2 * maxUnit
+// MaxGathered is how many bytes of a body a stream gathers before it redacts them. An incomplete unit may be as
+// long, so gathering takes no further memory.
+const MaxGathered = maxUnit
 
 var decoders = sync.Pool{New: func() any { return new(decoder) }}
 
@@ -36,15 +37,22 @@ type Stream struct {
 	out     []byte
 	limit   int
 	size    int64
-	cut     bool // limit was reached
+	cut     bool // limit was reached, or the rest cannot be checked
 	skimmed bool // Skim has left out a part of the body
 	skip    bool // within a unit that is too long
 	slash   bool // a backslash ended the last piece, within skip
 	started bool // something other than blanks has come
-	text    passage
+	text    textState
 	json    jsonState
 	xml     xmlState
 	parts   multipart
+}
+
+// textState is the state of the reader of text between two pieces.
+type textState struct {
+	hidden    int // bytes at the beginning of the pending text that belong to a value whose mark is written
+	events    bool
+	hasErrors bool
 }
 
 // Stream returns a redactor for a body of this media type, as in a Content-Type header. It keeps at most
@@ -52,6 +60,7 @@ type Stream struct {
 func (r *Redactor) Stream(contentType string, limit int) *Stream {
 	s := r.stream(formOf(contentType))
 	s.limit = limit
+	s.text.events = strings.HasPrefix(contentType, "text/event-stream")
 	if s.form == formMultipart {
 		_, params, err := mime.ParseMediaType(contentType)
 		s.parts.start(params["boundary"])
@@ -191,6 +200,10 @@ func (s *Stream) step(src []byte, final bool) int {
 			return done
 		}
 		s.out = s.tooLong(s.out)
+		if s.hasNoKnownEnd(src[done:]) {
+			s.cut = true
+			return len(src)
+		}
 		s.skip, s.slash = true, false
 		switch s.form {
 		case formJSON:
@@ -232,6 +245,19 @@ func (s *Stream) tooLong(dst []byte) []byte {
 		return s.r.quotedMark(dst, Long)
 	}
 	return s.r.mark(s.flushPart(dst), Long, nil)
+}
+
+// hasNoKnownEnd reports whether a unit that is too long is a value of several lines, or a tag that has run into others.
+// Whatever follows it may be a part of a secret.
+func (s *Stream) hasNoKnownEnd(unit []byte) bool {
+	switch s.form {
+	case formText:
+		return bytes.IndexByte(unit, '\n') >= 0
+	case formXML:
+		isSection := bytes.HasPrefix(unit, cdata) || bytes.HasPrefix(unit, comment)
+		return !isSection && bytes.IndexByte(unit[1:], '<') >= 0
+	}
+	return false
 }
 
 // skipUnit returns how much of src belongs to a unit that is too long, and whether the unit ends in src.
@@ -290,9 +316,14 @@ func (s *Stream) stepText(dst, src []byte, final bool) ([]byte, int) {
 			end = min(end, bytes.LastIndexByte(src[:k], '\n')+1)
 		}
 	}
-	s.text = passage{limit: s.limit, continues: !final, hasErrors: s.text.hasErrors}
-	dst = s.r.custom(dst, src[:end], s.r.on, s.r.patterns, &s.text)
-	return dst, end - s.text.unread
+	p := passage{
+		src: src[:end], on: s.r.on, end: end, copied: s.text.hidden, limit: s.limit, continues: !final,
+		events: s.text.events, hasErrors: s.text.hasErrors,
+	}
+	dst = s.r.passage(dst, &p, s.r.patterns)
+	s.text.hidden = max(0, p.copied-p.end)
+	s.text.hasErrors = p.hasErrors
+	return dst, p.end
 }
 
 // Finish returns the redacted body, which is valid until Release, the size of the original body, and whether
@@ -312,15 +343,15 @@ func (s *Stream) Finish(whole bool) (body []byte, size int64, all bool) {
 			if n < len(s.pending) && !s.skip { // the rest was found to be text
 				s.out = s.r.text(s.out, s.pending[n:], s.r.on)
 			}
-		} else if len(s.pending) > 0 || s.skip || s.skimmed {
+		} else if len(s.pending) > 0 || s.skip || s.skimmed || s.parts.part != nil {
 			s.cut = true
 		}
 		s.pending = s.pending[:0]
 		if s.form == formJSON && s.json.dropping > 0 {
 			s.out = s.r.quotedMark(s.out, Field)
 		}
-		s.enforceLimit()
 	}
+	s.enforceLimit()
 	return s.out, s.size, !s.cut && s.form != formBinary
 }
 

@@ -3,7 +3,6 @@ package redact
 import (
 	"bytes"
 	"cmp"
-	"math"
 	"slices"
 	"strings"
 	"unsafe"
@@ -93,62 +92,7 @@ func (r *Redactor) secretKinds() kinds {
 
 // text appends src redacted by the detectors in on and the operator's patterns.
 func (r *Redactor) text(dst, src []byte, on kinds) []byte {
-	return r.custom(dst, src, on, r.patterns, wholeText())
-}
-
-// passage describes a text that may be only some lines of a body.
-type passage struct {
-	limit     int  // the redaction may stop once dst has this many bytes
-	continues bool // the text ends with a line break, and more lines follow
-	unread    int  // result: the bytes at the end that are left for later, because their quoted value is still open
-	hasErrors bool // the body, so far, lists validation errors
-}
-
-func wholeText() *passage { return &passage{limit: math.MaxInt} }
-
-// custom replaces the matches of the first pattern, and redacts the text between them with the other
-// patterns.
-func (r *Redactor) custom(dst, src []byte, on kinds, ps []pattern, p *passage) []byte {
-	if len(ps) == 0 {
-		return r.scan(dst, src, on, p)
-	}
-	continues := p.continues
-	for len(dst) < p.limit {
-		at := ps[0].re.FindIndex(src)
-		if at == nil || at[1] == at[0] {
-			p.continues = continues
-			return r.custom(dst, src, on, ps[1:], p)
-		}
-		p.continues = false
-		dst = r.custom(dst, src[:at[0]], on, ps[1:], p)
-		dst = r.mark(dst, Custom, src[at[0]:at[1]])
-		src = src[at[1]:]
-	}
-	return dst
-}
-
-// scan runs the detectors at each position where a match may begin.
-func (r *Redactor) scan(dst, src []byte, on kinds, p *passage) []byte {
-	copied, i := 0, 0
-	known := scanCache{hasErrors: p.hasErrors}
-	for i < len(src) && len(dst)+i-copied < p.limit {
-		if class[src[i]]&cStart == 0 {
-			i++
-			continue
-		}
-		m := r.at(src, i, on, &known)
-		if p.continues && m.kind == Field && m.end == len(src) {
-			p.unread = len(src) - i
-			break
-		}
-		if m.end > m.from {
-			dst = r.mark(append(dst, src[copied:m.from]...), m.kind, src[m.from:m.end])
-			copied = m.end
-		}
-		i = max(m.end, i+1)
-	}
-	p.hasErrors = known.hasErrors
-	return append(dst, src[copied:i]...)
+	return r.passage(dst, wholeText(src, on), r.patterns)
 }
 
 // scanCache holds results about the text after the current position, which many positions share. Without it,
@@ -177,6 +121,7 @@ func run(src []byte, i int, of uint8, known *int) int {
 type match struct {
 	kind      Kind
 	from, end int
+	enclosed  bool // by quotes or by the lines of a private key, so it may have several lines
 }
 
 func (m match) found() bool { return m.end > 0 }
@@ -206,7 +151,7 @@ func atColon(src []byte, i int, on kinds) match {
 	}
 	if on.has(IP) {
 		if end := ipv6(src, i); end > 0 {
-			return match{IP, i, end}
+			return match{kind: IP, from: i, end: end}
 		}
 	}
 	return match{}
@@ -229,12 +174,12 @@ func (r *Redactor) atWord(src []byte, i int, on kinds, known *scanCache) match {
 	if on.has(Email) && goesOn {
 		local := run(src, i, cWord|cLocal, &known.local)
 		if end := mailbox(src, i, local); end > 0 {
-			return match{Email, i, end}
+			return match{kind: Email, from: i, end: end}
 		}
 	}
 	if on.has(JWT) {
 		if end := jwt(src, i, token); end > 0 {
-			return match{JWT, i, end}
+			return match{kind: JWT, from: i, end: end}
 		}
 	}
 	if on.has(Key) {
@@ -244,7 +189,7 @@ func (r *Redactor) atWord(src []byte, i int, on kinds, known *scanCache) match {
 	}
 	if on.has(IBAN) {
 		if end := iban(src, i); end > 0 {
-			return match{IBAN, i, end}
+			return match{kind: IBAN, from: i, end: end}
 		}
 	}
 	if on.has(Card) && word-i >= 13 {
@@ -254,12 +199,12 @@ func (r *Redactor) atWord(src []byte, i int, on kinds, known *scanCache) match {
 	}
 	if on.has(ID) {
 		if end := idWord(src, i, word); end > 0 {
-			return match{ID, i, end}
+			return match{kind: ID, from: i, end: end}
 		}
 	}
 	if on.has(IP) && goesOn && src[word] == ':' {
 		if end := ipv6(src, i); end > 0 {
-			return match{IP, i, end}
+			return match{kind: IP, from: i, end: end}
 		}
 	}
 	if i >= known.callerEnd && (on.has(Entropy) || on.has(ident)) {
@@ -268,7 +213,7 @@ func (r *Redactor) atWord(src []byte, i int, on kinds, known *scanCache) match {
 			known.randomSeen = cmp.Or(known.randomEnd, token)
 		}
 		if i >= known.randomFrom && i < known.randomEnd {
-			return match{Entropy, i, known.randomEnd}
+			return match{kind: Entropy, from: i, end: known.randomEnd}
 		}
 	}
 	return match{from: word, end: word}
@@ -333,7 +278,7 @@ func (r *Redactor) named(src []byte, i, word int, on kinds, known *scanCache) (n
 	case sep == 'i' && !(blanks && mixed(text)): // "password is too short" contains no secret
 	case sep == ':' && !blanks && v == secret && src[at-1] == ' ' && !mixed(text): // nor does "token: unexpected"
 	default:
-		return match{Field, from, end}
+		return match{kind: Field, from: from, end: end, enclosed: isQuote(src[from-1])}
 	}
 	return none
 }
@@ -395,7 +340,7 @@ func value(src []byte, i int, sep byte, blanks bool) (from, end int) {
 	if i < len(src) && src[i] == '\\' {
 		i++
 	}
-	if i < len(src) && (src[i] == '"' || src[i] == '\'' || src[i] == '`') {
+	if i < len(src) && isQuote(src[i]) {
 		quote := src[i]
 		if i+3 < len(src) && src[i+1] == quote && src[i+2] == quote { // """ in GraphQL and TOML
 			i += 2
@@ -424,6 +369,8 @@ func value(src []byte, i int, sep byte, blanks bool) (from, end int) {
 	return i, end
 }
 
+func isQuote(c byte) bool { return c == '"' || c == '\'' || c == '`' }
+
 // userinfo finds the password in scheme://user:password@host; src[i] is the colon.
 func userinfo(src []byte, i int) (none match) {
 	if !bytes.HasPrefix(src[i:], []byte("://")) {
@@ -443,7 +390,7 @@ func userinfo(src []byte, i int) (none match) {
 	if last <= colon {
 		return none
 	}
-	return match{Password, colon, last}
+	return match{kind: Password, from: colon, end: last}
 }
 
 // mailbox returns the end of the email address whose local part begins at i, or 0. at is the end of the run

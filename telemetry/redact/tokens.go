@@ -90,7 +90,7 @@ func key(src []byte, i, word, token int) match {
 		// Ordinary words may begin with one of the shortest prefixes.
 		distinctPrefix := n >= 4 && p.text[n-1] == '_'
 		if end-i >= n+p.min && (digit || distinctPrefix) {
-			return match{Key, i, end}
+			return match{kind: Key, from: i, end: end}
 		}
 	}
 	blankFollows := word < len(src) && (src[word] == ' ' || src[word] == '+' || src[word] == '%')
@@ -103,7 +103,7 @@ func key(src []byte, i, word, token int) match {
 	if src[i] == 'P' && bytes.HasPrefix(src[i:], []byte(pem)) && !endsPEM(src[:i]) {
 		from := i + len(pem)
 		content, _, _ := bytes.Cut(src[from:], []byte("-----"))
-		return match{Key, from, from + len(content)}
+		return match{kind: Key, from: from, end: from + len(content), enclosed: true}
 	}
 	return match{}
 }
@@ -123,7 +123,7 @@ func credential(src []byte, word int) match {
 	from = len(src) - len(bytes.TrimLeft(src[from:], " "))
 	// Ordinary words are not credentials: "a bearer of news", "basic auth".
 	if end := skip(src, from, cWord|cToken); end-from >= 8 && (mixed(src[from:end]) || end-from > 24) {
-		return match{Key, from, end}
+		return match{kind: Key, from: from, end: end}
 	}
 	return match{}
 }

@@ -131,12 +131,12 @@ func (r *Redactor) decoded(dst, src []byte, v verdict) []byte {
 		// A plus sign means a blank in a form, but people often type one before a phone number.
 		if bytes.IndexByte(src, '%') >= 0 && bytes.IndexByte(src, '+') >= 0 {
 			withPlus := d.unescape(bytes.ReplaceAll(src, []byte("+"), []byte("%2B")))
-			d.out = r.scan(d.out[:0], withPlus, r.on&(1<<Phone), wholeText())
+			d.out = r.passage(d.out[:0], wholeText(withPlus, r.on&(1<<Phone)), nil)
 			if !bytes.Equal(d.out, withPlus) {
 				return append(dst, d.out...)
 			}
 		}
-		return r.scan(dst, src, r.on&(1<<Phone), wholeText())
+		return r.passage(dst, wholeText(src, r.on&(1<<Phone)), nil)
 	}
 	return append(dst, d.out...)
 }
