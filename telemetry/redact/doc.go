@@ -19,7 +19,7 @@
 //     a whole, because half a secret has no valid check digits.
 //  3. JSON stays JSON: a redacted value is replaced by a string.
 //  4. A unit (a string, a form field, a line) that is still incomplete after more than maxUnit bytes is removed as a
-//     whole. That bounds memory, and what cannot be checked is not shown.
+//     whole. That bounds memory, and what cannot be checked is not shown. If its end cannot be known, the body is cut.
 //  5. In steady state nothing is allocated, except for matches of the operator's patterns and for JSON within
 //     JSON strings.
 //

@@ -22,7 +22,8 @@ func (s *Stream) writeNow(p []byte) {
 type layout struct {
 	media, begin, end string
 	field             func(name, value string) string
-	hasLines          bool // it is text, in which a quoted value or a private key may have several lines
+	hasLines          bool   // it is text, in which a quoted value or a private key may have several lines
+	line              string // format of a line of source code; empty: it has none
 }
 
 func quoteJSON(text string) string {
@@ -46,9 +47,12 @@ var layouts = []layout{
 		return quoteJSON(jsonField(n, v)) + ","
 	}},
 	{media: "application/x-ndjson", field: func(n, v string) string { return jsonField(n, v) + "\n" }},
-	{media: "application/json", begin: "{not JSON\n", field: textField, hasLines: true},
-	{media: "text/plain", field: textField, hasLines: true},
+	{media: "application/json", begin: "{not JSON\n", field: textField, hasLines: true, line: "%s\n"},
+	{media: "text/plain", field: textField, hasLines: true, line: "%s\n"},
 	{media: "text/event-stream", field: func(n, v string) string { return "data: " + jsonField(n, v) + "\n\n" }},
+	{media: "text/event-stream", line: "data: %s\n\n", field: func(n, v string) string {
+		return "data: " + textField(n, v) + "\n"
+	}},
 	{media: "application/x-www-form-urlencoded", field: func(n, v string) string {
 		return n + "=" + url.QueryEscape(v) + "&"
 	}},
@@ -66,8 +70,39 @@ var layouts = []layout{
 	}},
 	{
 		media: "multipart/form-data; boundary=xYzZy", begin: fmt.Sprintf(partHead, "notes"), end: "--xYzZy--\r\n",
-		field: textField, hasLines: true,
+		field: textField, hasLines: true, line: "%s\n",
 	},
+}
+
+// prompts are lines of programs in which a secret's name comes before a quote that opens no value.
+var prompts = []string{
+	`read -p "Password: " pw`, `read -rsp 'API token: ' token`, `pw = input("Password: ")`,
+	`fmt.Print("Enter the secret: ")`, `if line.startswith('password='):`, `echo "token=" >> .env`,
+	"const query = `?api_key=` + key", `ERROR unterminated string near password='`, `DB_PASSWORD="C:\"`,
+	`# don't print the "password: field`,
+}
+
+// assignments are lines of programs that hold a secret. The last is found only by the pattern badge.
+var assignments = []string{
+	`export DB_PASSWORD="%s"`, `secret = "%s"`, `API_TOKEN='%s' ./deploy.sh`, "const password = `%s`;",
+	`connect(host, password="a b %s")`, `mysql --password=%s`, `{"client_secret": "%s"}`, `badge-%s`,
+}
+
+// script returns lines of source code with prompts and stray quotes before a secret.
+func (c corpus) script(l layout, secret string) (text string) {
+	for range c.IntN(3) {
+		text += fmt.Sprintf(l.line, c.pick(prompts...))
+	}
+	line := fmt.Sprintf(c.pick(assignments...), secret)
+	if strings.HasPrefix(line, "badge") {
+		text += "\n" + line + "\n"
+		line = "echo done"
+	}
+	if c.IntN(3) == 0 {
+		line = c.pick(prompts...) + "; " + line
+	}
+	// The last line closes every quote, so that no value grows too long.
+	return text + fmt.Sprintf(l.line, line) + fmt.Sprintf(l.line, "# \" ' `")
 }
 
 // plantedBody is a body with secrets among harmless values.
@@ -101,6 +136,8 @@ func (c corpus) plant(l layout, size int) plantedBody {
 			value = "-----BEGIN RSA PRIVATE KEY-----\n" + word() + "\n" + word() + "\n-----END RSA PRIVATE KEY-----"
 		case n < 150 && l.hasLines:
 			value = "[{'loc': ('body',),\n  'input': '" + word() + "'\n}]"
+		case n < 200 && l.line != "":
+			text = append(text, c.script(l, word())...)
 		case n == 399 && size > maxUnit:
 			name, value = "password", strings.Repeat(word(), (maxUnit+c.IntN(3*maxUnit))/10)
 			b.longs++
@@ -131,9 +168,11 @@ func (b plantedBody) leak(output string) string {
 
 // Invariants 1 and 2: no edge shows a part of a secret, be it that of a piece, the limit or a broken body.
 func TestNoEdgeShowsASecret(t *testing.T) {
+	const badge = `^badge-\w+`
 	redactors := []*Redactor{
-		mustNew(t, Options{}), mustNew(t, Options{Mode: Drop}),
-		mustNew(t, Options{Mode: Hash, Patterns: map[string]string{"sku": `SKU-\w+`}}),
+		mustNew(t, Options{Patterns: map[string]string{"badge": badge}}),
+		mustNew(t, Options{Mode: Drop, Patterns: map[string]string{"badge": badge}}),
+		mustNew(t, Options{Mode: Hash, Patterns: map[string]string{"badge": badge, "sku": `SKU-\w+`}}),
 	}
 	for seed := range 50 * len(layouts) {
 		c := corpus{rand.New(rand.NewPCG(uint64(seed), 170))}
@@ -143,6 +182,10 @@ func TestNoEdgeShowsASecret(t *testing.T) {
 			size, piece = 3*MaxGathered, 500+c.IntN(2*MaxGathered)
 		}
 		body := c.plant(l, size)
+		if r == redactors[0] && !strings.Contains(body.text, "badge-") {
+			r = Default()
+		}
+		atOnce := string(r.Body(nil, l.media, []byte(body.text)))
 		through := func(write func(*Stream, []byte), limit, length int) (output string, all bool) {
 			s := r.Stream(l.media, limit)
 			defer s.Release()
@@ -162,6 +205,9 @@ func TestNoEdgeShowsASecret(t *testing.T) {
 			if !all || (body.longs == 0 && len(full) < len(body.text)/2) {
 				t.Fatalf("seed %d, %s: %d of %d bytes are left, complete: %v",
 					seed, l.media, len(full), len(body.text), all)
+			}
+			if body.longs == 0 && full != atOnce {
+				t.Fatalf("seed %d, %s: pieces of %d change the result", seed, l.media, piece)
 			}
 			limit := 1 + c.IntN(len(full))
 			if got, all := through(write, limit, len(body.text)); got != full[:limit] || all {

@@ -62,12 +62,12 @@ func (r *Redactor) custom(dst []byte, p *passage, from, end int, ps []pattern) [
 
 // scan runs the detectors at each position of p.src[base:end] where a match may begin.
 //
-// Nobody can tell whether a quote opens a value: in input("Password: "), it closes one. So the scan reads on both
-// within an enclosed value and after it, and hides what either reading finds.
+// Nobody can tell whether a quote opens a value: in input("Password: "), it closes one. A false value may
+// swallow the name of a true one. So the scan reads on both within a value and after it, and hides what either finds.
 func (r *Redactor) scan(dst []byte, p *passage, base, end int) []byte {
 	src, rest := p.src[base:end], p.src[base:]
 	known := scanCache{hasErrors: p.hasErrors}
-	readings := make([]int, 0, 8) // where the other readings go on; each kind of quote adds one or two
+	readings := make([]int, 0, 8) // where the other readings go on
 	for i := 0; i < len(src); {
 		if len(dst)+max(0, base+i-p.copied) >= p.limit {
 			p.end = base + i
@@ -78,13 +78,15 @@ func (r *Redactor) scan(dst []byte, p *passage, base, end int) []byte {
 			continue
 		}
 		m := r.at(src, i, p.on, &known)
-		if m.end <= m.from {
+		if m.end <= m.from && !m.enclosed {
 			i = max(m.end, i+1)
 			continue
 		}
 		next := m.end
-		if m.enclosed {
+		if m.kind == Field || m.enclosed {
 			next = m.from
+		}
+		if m.enclosed {
 			m.end = r.enclosedEnd(p, rest, i, m, len(src))
 		}
 		if m.enclosed && p.continues && m.end == len(rest) {

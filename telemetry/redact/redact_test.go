@@ -296,7 +296,8 @@ func TestTimeGrowsNoFasterThanTheText(t *testing.T) {
 		}
 		return took
 	}
-	for _, unit := range []string{"_=", "4+", "/password", ":4", ".a4", "a%40", "1/DE", "key=", "SG.", "://", "eyJ`4.token1", "%2", "a@", "key='"} {
+	for _, unit := range []string{"_=", "4+", "/password", ":4", ".a4", "a%40", "1/DE", "key=", "SG.", "://", "eyJ`4.token1", "%2", "a@", "key='",
+		"password=[redacted", `password="`, `token='pass: a"`, "pass: a'", ", input_value="} {
 		// A text of 16 times the length takes 16 times as long, or 256 times if the time is quadratic.
 		if short, long := least(unit, 4<<10), least(unit, 64<<10); long >= 80*short {
 			t.Errorf("%q: %v for 4 KiB, %v for 64 KiB", unit, short, long)

@@ -28,6 +28,9 @@ var (
 // printedInput finds the input of an error that a service has made a text, if the word src[i:word] names it.
 func printedInput(src []byte, i, word int, known *scanCache) (none match) {
 	const afterKey = "': "
+	if i < known.inputEnd {
+		return none
+	}
 	switch string(src[i:word]) {
 	case "loc":
 		known.hasErrors = known.hasErrors || bytes.HasPrefix(src[word:], []byte(afterKey))

@@ -50,7 +50,7 @@ type Stream struct {
 
 // textState is the state of the reader of text between two pieces.
 type textState struct {
-	hidden    int // bytes at the beginning of the pending text that belong to a value whose mark is written
+	covered   int // bytes at the beginning of the pending text that the output already covers
 	events    bool
 	hasErrors bool
 }
@@ -317,13 +317,16 @@ func (s *Stream) stepText(dst, src []byte, final bool) ([]byte, int) {
 		}
 	}
 	p := passage{
-		src: src[:end], on: s.r.on, end: end, copied: s.text.hidden, limit: s.limit, continues: !final,
+		src: src[:end], on: s.r.on, end: end, copied: s.text.covered, limit: s.limit, continues: !final,
 		events: s.text.events, hasErrors: s.text.hasErrors,
 	}
 	dst = s.r.passage(dst, &p, s.r.patterns)
-	s.text.hidden = max(0, p.copied-p.end)
+	if p.end < end { // the line of an open value is read again, from its start for the sake of anchors
+		end = bytes.LastIndexByte(src[:p.end], '\n') + 1
+	}
+	s.text.covered = max(p.copied, p.end) - end
 	s.text.hasErrors = p.hasErrors
-	return dst, p.end
+	return dst, end
 }
 
 // Finish returns the redacted body, which is valid until Release, the size of the original body, and whether

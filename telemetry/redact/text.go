@@ -106,6 +106,17 @@ type scanCache struct {
 	randomEnd   int
 	randomSeen  int  // end of the text that was searched for random texts
 	hasErrors   bool // the text lists validation errors
+	inputEnd    int  // end of the input of such an error
+	unquoted    [8]int
+}
+
+// unquotedEnd returns the end of the last value without quotes among those that end at the same characters.
+func (c *scanCache) unquotedEnd(sep byte, blanks bool) *int {
+	n := 2 * strings.IndexByte("=:>i", sep)
+	if blanks {
+		n++
+	}
+	return &c.unquoted[n]
 }
 
 // run returns the end of the run of characters of these classes around src[i]; known caches the end of the
@@ -257,6 +268,7 @@ func (r *Redactor) named(src []byte, i, word int, on kinds, known *scanCache) (n
 		return none
 	}
 	if m := printedInput(src, i, word, known); m.found() && on.has(Field) {
+		known.inputEnd = m.end
 		return m
 	}
 	name := src[i:word]
@@ -267,18 +279,29 @@ func (r *Redactor) named(src []byte, i, word int, on kinds, known *scanCache) (n
 		return none
 	}
 	blanks := isPersonal || allowsBlanks(name)
-	from, end := value(src, at, sep, blanks)
+	from := valueStart(src, at)
+	quoted := isQuote(src[from-1])
+	hiddenEnd := known.unquotedEnd(sep, blanks)
+	if !quoted && from < *hiddenEnd {
+		return none // it is the tail of a value that was found before
+	}
+	if v.isSecret() && bytes.HasPrefix(src[from:], []byte("[redacted")) {
+		return none
+	}
+	_, end := value(src, at, sep, blanks)
 	switch text := src[from:end]; {
 	case v == ambiguous && !couldBeCredential(text):
 		if !bytes.ContainsAny(text, "0123456789") {
 			known.harmlessEnd = end
 		}
-	case len(text) == 0:
-	case v.isSecret() && bytes.HasPrefix(src[from:], []byte("[redacted")): // it has been redacted already
+	case len(text) == 0 && end < len(src):
 	case sep == 'i' && !(blanks && mixed(text)): // "password is too short" contains no secret
 	case sep == ':' && !blanks && v == secret && src[at-1] == ' ' && !mixed(text): // nor does "token: unexpected"
 	default:
-		return match{kind: Field, from: from, end: end, enclosed: isQuote(src[from-1])}
+		if !quoted {
+			*hiddenEnd = end
+		}
+		return match{kind: Field, from: from, end: end, enclosed: quoted}
 	}
 	return none
 }
@@ -334,39 +357,48 @@ func separator(src []byte, i int) (at int, sep byte) {
 	return 0, 0
 }
 
-// value returns the bounds of the value that begins at i. A quoted value ends at its closing quote. Another
-// one ends at a separator or, when blanks is false, at a blank.
-func value(src []byte, i int, sep byte, blanks bool) (from, end int) {
+// valueStart returns where the value at src[i] begins, after its opening quote if it has one.
+func valueStart(src []byte, i int) int {
 	if i < len(src) && src[i] == '\\' {
 		i++
 	}
-	if i < len(src) && isQuote(src[i]) {
-		quote := src[i]
-		if i+3 < len(src) && src[i+1] == quote && src[i+2] == quote { // """ in GraphQL and TOML
-			i += 2
-		}
-		for end = i + 1; end < len(src) && src[end] != quote; end++ {
+	switch {
+	case i == len(src) || !isQuote(src[i]):
+		return i
+	case i+3 < len(src) && src[i+1] == src[i] && src[i+2] == src[i]: // """ in GraphQL and TOML
+		return i + 3
+	}
+	return i + 1
+}
+
+// value returns the bounds of the value that begins at i. A quoted value ends at its closing quote. Another
+// one ends at a separator or, when blanks is false, at a blank.
+func value(src []byte, i int, sep byte, blanks bool) (from, end int) {
+	from = valueStart(src, i)
+	if from > i && isQuote(src[from-1]) {
+		quote := src[from-1]
+		for end = from; end < len(src) && src[end] != quote; end++ {
 			if src[end] == '\\' && quote == '"' {
-				if end+1 < len(src) && src[end+1] == quote && src[i-1] == '\\' {
+				if end+1 < len(src) && src[end+1] == quote && src[from-2] == '\\' {
 					break // the value's quotes are escaped, too
 				}
 				end++
 			}
 		}
-		return i + 1, min(end, len(src))
+		return from, min(end, len(src))
 	}
-	for end = i; end < len(src); end++ {
+	for end = from; end < len(src); end++ {
 		switch c := src[end]; {
 		case c == '\n' || c == '\r' || c == '<':
-			return i, end
+			return from, end
 		case sep == '>':
 		case c == '"', c == '&', c == '}' && sep == ':',
 			(c == ',' || c == ';') && !blanks,
 			(c == ' ' || c == '\t') && (!blanks || sep != ':'):
-			return i, end
+			return from, end
 		}
 	}
-	return i, end
+	return from, end
 }
 
 func isQuote(c byte) bool { return c == '"' || c == '\'' || c == '`' }
