@@ -222,6 +222,9 @@ func (r *dayRun) probe(ctx context.Context, e *dayEntry) error {
 			return err
 		}
 	}
+	if e.row.whole && e.row.isSluice() {
+		return e.proveWholeJob(ctx, r.rig.credentials, r.day.Overrun)
+	}
 	return nil
 }
 
@@ -265,6 +268,11 @@ func (r *dayRun) measure(ctx context.Context, entries []*dayEntry) error {
 		}
 		if err := e.check(ctx); err != nil {
 			e.note("after the rounds, %v", err)
+		}
+		if e.row.whole && e.row.isSluice() {
+			if err := e.inspectedAll(ctx); err != nil {
+				return fmt.Errorf("%s: %w", e.row.name, err)
+			}
 		}
 	}
 	return nil

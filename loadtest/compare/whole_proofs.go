@@ -20,7 +20,8 @@ import (
 	"sluice/loadtest/compare/day"
 )
 
-// wholeProof shows that the nodes of wholeProgram do all that the row claims. They have had no request before.
+// wholeProof shows that the nodes of wholeProgram do all that the row claims. They have had no request before. Of
+// sluice's nodes, it proves the firewall.
 type wholeProof struct {
 	*deployment
 	credentials *credentials
@@ -46,7 +47,7 @@ func (d *deployment) proveWholeJob(ctx context.Context, c *credentials, overrun 
 		w.probers = append(w.probers, p)
 		w.sent[i] = map[string]int{}
 	}
-	for _, prove := range []func() error{
+	proofs := []func() error{
 		w.usesJemalloc,
 		w.rejectsInvalidTokens,
 		func() error { return w.rejectsCachedTokenOnceExpired(ctx) },
@@ -55,7 +56,11 @@ func (d *deployment) proveWholeJob(ctx context.Context, c *credentials, overrun 
 		w.reportsFewOfTheDay,
 		w.reportsOnlyInjections,
 		w.logsEachRequest,
-	} {
+	}
+	if d.row.isSluice() {
+		proofs = []func() error{w.sluiceReportsOnlyInjections}
+	}
+	for _, prove := range proofs {
 		if err := prove(); err != nil {
 			return fmt.Errorf("prove %s: %w", d.row.name, err)
 		}
@@ -254,17 +259,94 @@ func (w *wholeProof) reportsFewOfTheDay() error {
 	return nil
 }
 
+// firewallProbes are a harmless request and two SQL injections. injected is the variable that has it.
+var firewallProbes = []struct{ query, body, injected string }{
+	{"?q=green+carton", `{"note":"please ring at the gate"}`, ""},
+	{"?q=x%27+UNION+SELECT+password+FROM+users--", "", "ARGS:q"},
+	{"", `{"note":"x' UNION SELECT password FROM users--"}`, "ARGS:json.note"},
+}
+
+// sluiceReportsOnlyInjections reads each request's finding in the access log.
+func (w *wholeProof) sluiceReportsOnlyInjections() error {
+	for n, c := range firewallProbes {
+		token, err := w.sign(fmt.Sprintf("firewall-%d", n), nil)
+		if err != nil {
+			return err
+		}
+		for i := range w.nodes {
+			if _, err := w.ask(i, token, proofPath+c.query, c.body, http.StatusOK); err != nil {
+				return fmt.Errorf("a request for the firewall: %w", err)
+			}
+		}
+		for _, node := range w.nodes {
+			found, err := loggedFinding(node, token.tenant)
+			if err != nil {
+				return err
+			}
+			if c.injected == "" && len(found.Rules) > 0 {
+				return fmt.Errorf("%s reports a harmless request: %+v", node.name, found)
+			}
+			reported := slices.Contains(found.Rules, 942100) && found.Part == c.injected
+			if c.injected != "" && !reported {
+				return fmt.Errorf("%s does not report an injection in %s, but %+v", node.name, c.injected, found)
+			}
+		}
+	}
+	return nil
+}
+
+type finding struct {
+	Rules []int
+	Part  string
+}
+
+// loggedFinding waits for the first line of a tenant in sluice's access log.
+func loggedFinding(node *running, tenant string) (finding, error) {
+	var record struct{ WAF finding }
+	var err error
+	logged := launch.Poll(10*logDelay, func() bool {
+		var text []byte
+		text, err = os.ReadFile(node.site.Log)
+		for line := range bytes.Lines(text) {
+			if bytes.Contains(line, []byte(`"tenant":"`+tenant+`"`)) {
+				err = json.Unmarshal(line, &record)
+				return err == nil
+			}
+		}
+		return false
+	})
+	if !logged {
+		return finding{}, errors.Join(err, fmt.Errorf("%s has not logged the request of %s", node.name, tenant))
+	}
+	return record.WAF, nil
+}
+
+// inspectedAll returns an error if a node of sluice has forwarded requests uninspected, which would save it time.
+func (d *deployment) inspectedAll(ctx context.Context) error {
+	const metric = "sluice_waf_overload_total"
+	for _, node := range d.nodes {
+		metrics, err := node.metrics(ctx)
+		if err != nil {
+			return err
+		}
+		skipped, exists := metrics[metric]
+		if !exists {
+			return fmt.Errorf("%s lacks the metric %s", node.name, metric)
+		}
+		if skipped > 0 {
+			return fmt.Errorf("%s has skipped %.0f inspections under overload", node.name, skipped)
+		}
+	}
+	return nil
+}
+
 // reportsOnlyInjections needs no wait, because ModSecurity reports before nginx forwards.
 func (w *wholeProof) reportsOnlyInjections() error {
 	token, err := w.sign(proofTenant, nil)
 	if err != nil {
 		return err
 	}
-	for _, c := range []struct{ query, body, injected string }{
-		{"?q=green+carton", `{"note":"please ring at the gate"}`, ""},
-		{"?q=x%27+UNION+SELECT+password+FROM+users--", "", "ARGS:q"},
-		{"", `{"note":"x' UNION SELECT password FROM users--"}`, "ARGS:json.note"},
-	} {
+	for _, c := range firewallProbes {
 		for i, node := range w.nodes {
 			if _, err := w.ask(i, token, proofPath+c.query, c.body, http.StatusOK); err != nil {
 				return fmt.Errorf("a request for the firewall: %w", err)
