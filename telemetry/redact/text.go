@@ -3,7 +3,6 @@ package redact
 import (
 	"bytes"
 	"cmp"
-	"math"
 	"slices"
 	"strings"
 	"unsafe"
@@ -93,62 +92,7 @@ func (r *Redactor) secretKinds() kinds {
 
 // text appends src redacted by the detectors in on and the operator's patterns.
 func (r *Redactor) text(dst, src []byte, on kinds) []byte {
-	return r.custom(dst, src, on, r.patterns, wholeText())
-}
-
-// passage describes a text that may be only some lines of a body.
-type passage struct {
-	limit     int  // the redaction may stop once dst has this many bytes
-	continues bool // the text ends with a line break, and more lines follow
-	unread    int  // result: the bytes at the end that are left for later, because their quoted value is still open
-	hasErrors bool // the body, so far, lists validation errors
-}
-
-func wholeText() *passage { return &passage{limit: math.MaxInt} }
-
-// custom replaces the matches of the first pattern, and redacts the text between them with the other
-// patterns.
-func (r *Redactor) custom(dst, src []byte, on kinds, ps []pattern, p *passage) []byte {
-	if len(ps) == 0 {
-		return r.scan(dst, src, on, p)
-	}
-	continues := p.continues
-	for len(dst) < p.limit {
-		at := ps[0].re.FindIndex(src)
-		if at == nil || at[1] == at[0] {
-			p.continues = continues
-			return r.custom(dst, src, on, ps[1:], p)
-		}
-		p.continues = false
-		dst = r.custom(dst, src[:at[0]], on, ps[1:], p)
-		dst = r.mark(dst, Custom, src[at[0]:at[1]])
-		src = src[at[1]:]
-	}
-	return dst
-}
-
-// scan runs the detectors at each position where a match may begin.
-func (r *Redactor) scan(dst, src []byte, on kinds, p *passage) []byte {
-	copied, i := 0, 0
-	known := scanCache{hasErrors: p.hasErrors}
-	for i < len(src) && len(dst)+i-copied < p.limit {
-		if class[src[i]]&cStart == 0 {
-			i++
-			continue
-		}
-		m := r.at(src, i, on, &known)
-		if p.continues && m.kind == Field && m.end == len(src) {
-			p.unread = len(src) - i
-			break
-		}
-		if m.end > m.from {
-			dst = r.mark(append(dst, src[copied:m.from]...), m.kind, src[m.from:m.end])
-			copied = m.end
-		}
-		i = max(m.end, i+1)
-	}
-	p.hasErrors = known.hasErrors
-	return append(dst, src[copied:i]...)
+	return r.passage(dst, wholeText(src, on), r.patterns)
 }
 
 // scanCache holds results about the text after the current position, which many positions share. Without it,
@@ -162,6 +106,17 @@ type scanCache struct {
 	randomEnd   int
 	randomSeen  int  // end of the text that was searched for random texts
 	hasErrors   bool // the text lists validation errors
+	inputEnd    int  // end of the input of such an error
+	unquoted    [8]int
+}
+
+// unquotedEnd returns the end of the last value without quotes among those that end at the same characters.
+func (c *scanCache) unquotedEnd(sep byte, blanks bool) *int {
+	n := 2 * strings.IndexByte("=:>i", sep)
+	if blanks {
+		n++
+	}
+	return &c.unquoted[n]
 }
 
 // run returns the end of the run of characters of these classes around src[i]; known caches the end of the
@@ -177,6 +132,7 @@ func run(src []byte, i int, of uint8, known *int) int {
 type match struct {
 	kind      Kind
 	from, end int
+	enclosed  bool // by quotes or by the lines of a private key, so it may have several lines
 }
 
 func (m match) found() bool { return m.end > 0 }
@@ -206,7 +162,7 @@ func atColon(src []byte, i int, on kinds) match {
 	}
 	if on.has(IP) {
 		if end := ipv6(src, i); end > 0 {
-			return match{IP, i, end}
+			return match{kind: IP, from: i, end: end}
 		}
 	}
 	return match{}
@@ -229,12 +185,12 @@ func (r *Redactor) atWord(src []byte, i int, on kinds, known *scanCache) match {
 	if on.has(Email) && goesOn {
 		local := run(src, i, cWord|cLocal, &known.local)
 		if end := mailbox(src, i, local); end > 0 {
-			return match{Email, i, end}
+			return match{kind: Email, from: i, end: end}
 		}
 	}
 	if on.has(JWT) {
 		if end := jwt(src, i, token); end > 0 {
-			return match{JWT, i, end}
+			return match{kind: JWT, from: i, end: end}
 		}
 	}
 	if on.has(Key) {
@@ -244,7 +200,7 @@ func (r *Redactor) atWord(src []byte, i int, on kinds, known *scanCache) match {
 	}
 	if on.has(IBAN) {
 		if end := iban(src, i); end > 0 {
-			return match{IBAN, i, end}
+			return match{kind: IBAN, from: i, end: end}
 		}
 	}
 	if on.has(Card) && word-i >= 13 {
@@ -254,12 +210,12 @@ func (r *Redactor) atWord(src []byte, i int, on kinds, known *scanCache) match {
 	}
 	if on.has(ID) {
 		if end := idWord(src, i, word); end > 0 {
-			return match{ID, i, end}
+			return match{kind: ID, from: i, end: end}
 		}
 	}
 	if on.has(IP) && goesOn && src[word] == ':' {
 		if end := ipv6(src, i); end > 0 {
-			return match{IP, i, end}
+			return match{kind: IP, from: i, end: end}
 		}
 	}
 	if i >= known.callerEnd && (on.has(Entropy) || on.has(ident)) {
@@ -268,7 +224,7 @@ func (r *Redactor) atWord(src []byte, i int, on kinds, known *scanCache) match {
 			known.randomSeen = cmp.Or(known.randomEnd, token)
 		}
 		if i >= known.randomFrom && i < known.randomEnd {
-			return match{Entropy, i, known.randomEnd}
+			return match{kind: Entropy, from: i, end: known.randomEnd}
 		}
 	}
 	return match{from: word, end: word}
@@ -312,6 +268,7 @@ func (r *Redactor) named(src []byte, i, word int, on kinds, known *scanCache) (n
 		return none
 	}
 	if m := printedInput(src, i, word, known); m.found() && on.has(Field) {
+		known.inputEnd = m.end
 		return m
 	}
 	name := src[i:word]
@@ -322,18 +279,29 @@ func (r *Redactor) named(src []byte, i, word int, on kinds, known *scanCache) (n
 		return none
 	}
 	blanks := isPersonal || allowsBlanks(name)
-	from, end := value(src, at, sep, blanks)
+	from := valueStart(src, at)
+	quoted := isQuote(src[from-1])
+	hiddenEnd := known.unquotedEnd(sep, blanks)
+	if !quoted && from < *hiddenEnd {
+		return none // it is the tail of a value that was found before
+	}
+	if v.isSecret() && bytes.HasPrefix(src[from:], []byte("[redacted")) {
+		return none
+	}
+	_, end := value(src, at, sep, blanks)
 	switch text := src[from:end]; {
 	case v == ambiguous && !couldBeCredential(text):
 		if !bytes.ContainsAny(text, "0123456789") {
 			known.harmlessEnd = end
 		}
-	case len(text) == 0:
-	case v.isSecret() && bytes.HasPrefix(src[from:], []byte("[redacted")): // it has been redacted already
+	case len(text) == 0 && end < len(src):
 	case sep == 'i' && !(blanks && mixed(text)): // "password is too short" contains no secret
 	case sep == ':' && !blanks && v == secret && src[at-1] == ' ' && !mixed(text): // nor does "token: unexpected"
 	default:
-		return match{Field, from, end}
+		if !quoted {
+			*hiddenEnd = end
+		}
+		return match{kind: Field, from: from, end: end, enclosed: quoted}
 	}
 	return none
 }
@@ -389,40 +357,51 @@ func separator(src []byte, i int) (at int, sep byte) {
 	return 0, 0
 }
 
-// value returns the bounds of the value that begins at i. A quoted value ends at its closing quote. Another
-// one ends at a separator or, when blanks is false, at a blank.
-func value(src []byte, i int, sep byte, blanks bool) (from, end int) {
+// valueStart returns where the value at src[i] begins, after its opening quote if it has one.
+func valueStart(src []byte, i int) int {
 	if i < len(src) && src[i] == '\\' {
 		i++
 	}
-	if i < len(src) && (src[i] == '"' || src[i] == '\'' || src[i] == '`') {
-		quote := src[i]
-		if i+3 < len(src) && src[i+1] == quote && src[i+2] == quote { // """ in GraphQL and TOML
-			i += 2
-		}
-		for end = i + 1; end < len(src) && src[end] != quote; end++ {
+	switch {
+	case i == len(src) || !isQuote(src[i]):
+		return i
+	case i+3 < len(src) && src[i+1] == src[i] && src[i+2] == src[i]: // """ in GraphQL and TOML
+		return i + 3
+	}
+	return i + 1
+}
+
+// value returns the bounds of the value that begins at i. A quoted value ends at its closing quote. Another
+// one ends at a separator or, when blanks is false, at a blank.
+func value(src []byte, i int, sep byte, blanks bool) (from, end int) {
+	from = valueStart(src, i)
+	if from > i && isQuote(src[from-1]) {
+		quote := src[from-1]
+		for end = from; end < len(src) && src[end] != quote; end++ {
 			if src[end] == '\\' && quote == '"' {
-				if end+1 < len(src) && src[end+1] == quote && src[i-1] == '\\' {
+				if end+1 < len(src) && src[end+1] == quote && src[from-2] == '\\' {
 					break // the value's quotes are escaped, too
 				}
 				end++
 			}
 		}
-		return i + 1, min(end, len(src))
+		return from, min(end, len(src))
 	}
-	for end = i; end < len(src); end++ {
+	for end = from; end < len(src); end++ {
 		switch c := src[end]; {
 		case c == '\n' || c == '\r' || c == '<':
-			return i, end
+			return from, end
 		case sep == '>':
 		case c == '"', c == '&', c == '}' && sep == ':',
 			(c == ',' || c == ';') && !blanks,
 			(c == ' ' || c == '\t') && (!blanks || sep != ':'):
-			return i, end
+			return from, end
 		}
 	}
-	return i, end
+	return from, end
 }
+
+func isQuote(c byte) bool { return c == '"' || c == '\'' || c == '`' }
 
 // userinfo finds the password in scheme://user:password@host; src[i] is the colon.
 func userinfo(src []byte, i int) (none match) {
@@ -443,7 +422,7 @@ func userinfo(src []byte, i int) (none match) {
 	if last <= colon {
 		return none
 	}
-	return match{Password, colon, last}
+	return match{kind: Password, from: colon, end: last}
 }
 
 // mailbox returns the end of the email address whose local part begins at i, or 0. at is the end of the run
