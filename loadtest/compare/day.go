@@ -59,7 +59,7 @@ func newDayRun(ctx context.Context, o options, rows []dayRow) (*dayRun, error) {
 	}
 	// The load's thread must find a free processor of Go after each system call, however busy the relays are.
 	runtime.GOMAXPROCS(runtime.NumCPU() + relayProcs)
-	traffic := day.NewPart(o.dayCrowd, rows[0].table().part)
+	traffic := day.New(o.dayCrowd, rows[0].table().part)
 	return &dayRun{options: o, rig: r, day: traffic, entries: map[string]*dayEntry{}}, nil
 }
 

@@ -32,7 +32,7 @@ type tableOfDay struct {
 	name      string // in --only, and of its marks in a document
 	title     string
 	baseLabel string // the denominator of its ratios
-	part      int    // see day.NewPart
+	part      int    // see day.New
 }
 
 var (

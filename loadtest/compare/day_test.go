@@ -211,7 +211,7 @@ func TestNodesThatCountAloneDoNotProveASharedQuota(t *testing.T) {
 			defer node.Close()
 			d.addresses = append(d.addresses, node.Listener.Addr().String())
 		}
-		if err := d.proveSharing(t.Context(), day.New(1).Overrun("")); (err == nil) != shared {
+		if err := d.proveSharing(t.Context(), day.New(1, 1).Overrun("")); (err == nil) != shared {
 			t.Errorf("with a shared counter: %v; got %v", shared, err)
 		}
 	}

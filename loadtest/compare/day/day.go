@@ -88,12 +88,9 @@ type Day struct {
 }
 
 // New returns a day whose tenants have no tokens yet; see Renew. It has crowd times the tenants of the tiers, who share
-// the same number of requests.
-func New(crowd int) *Day { return NewPart(crowd, 1) }
-
-// NewPart is New with only one in part of each tier's tenants, and so of the requests. The greedy tenants keep their
-// share of the requests.
-func NewPart(crowd, part int) *Day {
+// the same number of requests. Of those tenants and requests, it keeps one in part, and the greedy tenants keep their
+// share.
+func New(crowd, part int) *Day {
 	d := &Day{part: part, random: rand.New(rand.NewPCG(1, 2))}
 	for _, tier := range Tiers {
 		tenants := tier.Tenants / part

@@ -29,7 +29,7 @@ func near(t *testing.T, what string, got, want, tolerance float64) {
 
 func TestTenantsSendFourFifthsOfTheirQuotasToUnevenNodes(t *testing.T) {
 	const secs = 40
-	plan := New(1).Next(secs * time.Second)
+	plan := New(1, 1).Next(secs * time.Second)
 	byTier, greedy := map[string]float64{}, 0.0
 	var byNode [Nodes]float64
 	for i, tenant := range plan.Tenants {
@@ -54,7 +54,7 @@ func TestTenantsSendFourFifthsOfTheirQuotasToUnevenNodes(t *testing.T) {
 }
 
 func TestATenthOfTheRequestsArePageLoads(t *testing.T) {
-	plan := New(1).Next(20 * time.Second)
+	plan := New(1, 1).Next(20 * time.Second)
 	type moment struct {
 		due    time.Duration
 		tenant *Tenant
@@ -84,7 +84,7 @@ func countingRenewal(now *time.Time, signed *atomic.Int64) Renewal {
 }
 
 func TestRequestsAreValidAndNew(t *testing.T) {
-	d, now := New(1), time.Unix(0, 0)
+	d, now := New(1, 1), time.Unix(0, 0)
 	if err := d.Renew(now, countingRenewal(&now, new(atomic.Int64))); err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +120,7 @@ func TestRequestsAreValidAndNew(t *testing.T) {
 }
 
 func TestWarmUpShowsEveryTenantToEveryNodeAndStaysWithinQuotas(t *testing.T) {
-	plan := New(1).WarmUp()
+	plan := New(1, 1).WarmUp()
 	requestsAt, greedy := map[string]int{}, map[string]int{}
 	for i, tenant := range plan.Tenants {
 		if IsGreedy(tenant.Name) {
@@ -140,7 +140,7 @@ func TestWarmUpShowsEveryTenantToEveryNodeAndStaysWithinQuotas(t *testing.T) {
 }
 
 func TestTokensAreRenewedEvenlyAndBeforeTheyExpire(t *testing.T) {
-	d, now := New(1), time.Unix(0, 0)
+	d, now := New(1, 1), time.Unix(0, 0)
 	var signed atomic.Int64
 	renewal := countingRenewal(&now, &signed)
 	for minute := range 12 {
@@ -212,7 +212,7 @@ func TestLoggedCountsOnlyOrdinaryTenants(t *testing.T) {
 }
 
 func TestACrowdSharesTheSameRequests(t *testing.T) {
-	usual, crowd := New(1), New(10)
+	usual, crowd := New(1, 1), New(10, 1)
 	if len(crowd.ordinary) != 10*len(usual.ordinary) || crowd.perSec != usual.perSec {
 		t.Errorf("%d tenants send %.0f requests a second, want %d and %.0f",
 			len(crowd.ordinary), crowd.perSec, 10*len(usual.ordinary), usual.perSec)
@@ -244,7 +244,7 @@ func TestOutageCountsFromTheFaultAndOnlyTenantsKnownToBeAbove(t *testing.T) {
 
 func TestAPartOfTheDayHasFewerTenantsWhoSendAsBefore(t *testing.T) {
 	const secs = 60
-	d := NewPart(1, 3)
+	d := New(1, 3)
 	ordinary, greedy := 0.0, 0.0
 	for _, tenant := range d.Next(secs * time.Second).Tenants {
 		if IsGreedy(tenant.Name) {

@@ -57,7 +57,7 @@ type customers struct {
 }
 
 func newCustomers(t *testing.T, e *production.Example) *customers {
-	return &customers{t: t, example: e, day: day.New(1), served: map[string]int{}, statuses: day.Statuses{}}
+	return &customers{t: t, example: e, day: day.New(1, 1), served: map[string]int{}, statuses: day.Statuses{}}
 }
 
 // plan returns the requests of the next round.
