@@ -53,8 +53,9 @@ func (t *pathTree) pruned(wanted func(route int) bool) *pathTree {
 	part.exact.entries = slices.DeleteFunc(slices.Clone(t.exact.entries), isUnwanted)
 	part.rest.entries = slices.DeleteFunc(slices.Clone(t.rest.entries), isUnwanted)
 	for segment, child := range t.children {
-		if child = child.pruned(wanted); child != nil {
-			part.children[segment] = child
+		kept := child.pruned(wanted)
+		if kept != nil {
+			part.children[segment] = kept
 		}
 	}
 	if len(part.children)+len(part.exact.entries)+len(part.rest.entries) == 0 {
